@@ -1,4 +1,5 @@
 import Common
+import Glibc
 import Log
 import ToolArguments
 
@@ -14,10 +15,49 @@ package struct LogBounds {
     let purgeFloor: UInt64
     /// Whether entries above ``visible`` are shown too.
     package let showsRest: Bool
+    /// The last entry that ends with a whole transaction or another event of the upstream. Entries that were added while
+    /// ``read(_:showsRest:patience:)`` waited do not count.
+    private var lastWhole: UInt64
+
+    /// A running node needs much less time than this to note that its last entry is committed, unless its disk stands still.
+    package static let commitPatience: Duration = .seconds(3)
+    private static let pauseMicroseconds: UInt32 = 20_000
+
+    /// Lists a data directory, and finds its bounds.
+    ///
+    /// A node reports a commit before its files show it: the commit index is written with the next entry, or after a moment without
+    /// writes. So if the last transactions are new and not committed yet, this waits for them. Otherwise a user who has just seen a
+    /// transaction in `kingbus-ctl status` would not find it.
+    ///
+    /// - Parameter patience: the longest time to wait, also counted from the node's last write.
+    package static func read(
+        _ directory: String, showsRest: Bool = false, patience: Duration = commitPatience
+    ) throws(ToolError) -> (log: StoredLog, bounds: LogBounds) {
+        let deadline = ContinuousClock.now + patience
+        var awaited = UInt64.max
+        while true {
+            let log: StoredLog
+            do { log = try StoredLog(directory: directory) } catch { throw ToolError(error) }
+            // Before the entries are read, because that can take long.
+            let mayCommit = .now < deadline && log.timeSinceLastWrite.map { $0 < patience } == true
+            var bounds = try LogBounds(of: log, showsRest: showsRest)
+            awaited = min(awaited, bounds.lastWhole)
+            bounds.lastWhole = awaited
+            guard awaited > bounds.visible, mayCommit else { return (log, bounds) }
+            usleep(pauseMicroseconds)
+        }
+    }
+
+    /// A warning for the user if whole transactions at the end of the log are not shown; nil if there are none.
+    package var omission: String? {
+        guard lastWhole > visible, !showsRest else { return nil }
+        return "the events after entry \(visible) of the log are left out, because they are not marked as committed; "
+            + "the node marks or removes them when it runs and has a leader"
+    }
 
     /// Reads the entry headers of the last segment, and of earlier segments until the commit index is certain. In most cases one segment is
     /// enough.
-    package init(of log: StoredLog, showsRest: Bool) throws(ToolError) {
+    private init(of log: StoredLog, showsRest: Bool) throws(ToolError) {
         self.showsRest = showsRest
         durable = log.hardState?.durable ?? 0
         var marks = EntryMarks(commit: log.hardState?.commit ?? 0)
@@ -30,6 +70,7 @@ package struct LogBounds {
         durable = max(durable, marks.durable)
         visible = marks.visible
         last = marks.last
+        lastWhole = marks.lastWhole
         purgeFloor = marks.purgeFloor
     }
 
@@ -42,6 +83,7 @@ package struct LogBounds {
         durable = marks.durable
         visible = marks.visible
         last = marks.last
+        lastWhole = marks.lastWhole
         purgeFloor = marks.purgeFloor
     }
 
@@ -55,6 +97,8 @@ struct EntryMarks {
     private(set) var durable: UInt64 = 0
     /// The highest index of an entry.
     private(set) var last: UInt64 = 0
+    /// The highest index of an entry with events of the upstream that does not end inside a transaction.
+    private(set) var lastWhole: UInt64 = 0
     /// See ``LogBounds/purgeFloor``.
     private(set) var purgeFloor: UInt64 = 0
     /// The ranges of entries of those transactions that have several. A range does not include the last entry: once that one is committed,
@@ -73,6 +117,7 @@ struct EntryMarks {
         last = max(last, header.index)
         commit = max(commit, header.commitIndex)
         durable = max(durable, entry.durableMark ?? 0)
+        if header.kind == .events, header.chunk == .whole || header.chunk == .end { lastWhole = max(lastWhole, header.index) }
         if header.chunk == .begin { openRun = header.index }
         if let first = openRun, header.chunk == .end || header.kind == .abort, first <= header.index {
             runs.append(first..<header.index)

@@ -11,16 +11,16 @@ package struct SegmentBounds {
     /// Reads the bounds of the data directory that the file is in, or else those that the file itself gives. Nil if it is not a segment.
     package static func find(of path: String) throws(ToolError) -> SegmentBounds? {
         guard StoredLog.isSegment(path) else { return nil }
-        if let directory = dataDirectory(of: path), let log = try? StoredLog(directory: directory) {
-            return SegmentBounds(bounds: try LogBounds(of: log, showsRest: false), isItsOwn: false)
+        if let directory = dataDirectory(of: path), (try? StoredLog(directory: directory)) != nil {
+            return SegmentBounds(bounds: try LogBounds.read(directory).bounds, isItsOwn: false)
         }
         return SegmentBounds(bounds: try LogBounds(ofSegment: path), isItsOwn: true)
     }
 
     /// The segments with committed entries after the segment that the user named. Nil if the file is not in a data directory.
     static func segments(behind path: String) -> (files: [StoredLog.SegmentFile], bounds: LogBounds)? {
-        guard StoredLog.isSegment(path), let directory = dataDirectory(of: path), let log = try? StoredLog(directory: directory),
-            let bounds = try? LogBounds(of: log, showsRest: false), let name = path.split(separator: "/").last,
+        guard StoredLog.isSegment(path), let directory = dataDirectory(of: path), let (log, bounds) = try? LogBounds.read(directory),
+            let name = path.split(separator: "/").last,
             let place = log.segments.firstIndex(where: { $0.path.split(separator: "/").last == name })
         else { return nil }
         return (log.segments[(place + 1)...].filter { $0.firstIndex <= bounds.visible }, bounds)

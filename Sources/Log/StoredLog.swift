@@ -64,6 +64,14 @@ public struct StoredLog: Sendable {
         return error(": it has no folder named segments", hint: "name the directory that --data-dir names")
     }
 
+    /// How long ago a node wrote to the last segment. Nil if there is no segment, or if this is a copy on which no node has run.
+    public var timeSinceLastWrite: Duration? {
+        var (status, now) = (stat(), timespec())
+        guard (try? fileSystem.exists(directory.lock)) == true, let last = segments.last, stat(last.path, &status) == 0 else { return nil }
+        clock_gettime(CLOCK_REALTIME, &now)
+        return .seconds(now.tv_sec) - .seconds(status.st_mtim.tv_sec) + .nanoseconds(now.tv_nsec - status.st_mtim.tv_nsec)
+    }
+
     /// Whether the path names a directory.
     public static func isDirectory(_ path: String) -> Bool {
         var status = stat()

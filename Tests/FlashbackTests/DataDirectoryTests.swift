@@ -50,6 +50,16 @@ import ToolArguments
         #expect(verdict.transactionCount == 2 && verdict.blockers.isEmpty && verdict.warnings.isEmpty)
     }
 
+    @Test("a warning names transactions that are not undone because they are not marked as committed", arguments: [false, true])
+    func omission(namesSegment: Bool) throws {
+        let events = Array(BinlogScript.oneInsert.bytes.dropFirst(BinlogMagic.plain.count))
+        let killed = try SampleDirectory { try $0.append(.events, events) }
+        try killed.write(commit: 1)
+        let verdict = try Undo(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
+        #expect(verdict.transactionCount == 0)
+        #expect(verdict.warnings.count { $0.hasPrefix("the events after entry 1 of the log are left out") } == 1)
+    }
+
     @Test("a log without all committed entries is refused, wherever it ends")
     func shortened() throws {
         let last = try directory.segments[1]

@@ -42,6 +42,49 @@ import ToolArguments
         #expect(sql.count { $0 == "# [uncommitted]" } == 1 && sql.last { $0.hasPrefix("# ") }.map { $0.contains("not committed") } == true)
     }
 
+    @Test("a warning names transactions that are left out because they are not marked as committed")
+    func omission() throws {
+        func warnings(commit: UInt64, _ options: InspectOptions = InspectOptions()) throws -> [String] {
+            let directory = try SampleDirectory()
+            try directory.write(commit: commit)
+            var (options, lines) = (options, [String]())
+            options.tell = { lines.append($0) }
+            #expect(try Inspected([directory.path], options).error == nil)
+            return lines.filter { $0.contains("the events after entry 7 of the log are left out") }
+        }
+        #expect(try warnings(commit: 7).count == 1)
+        #expect(try warnings(commit: 8).count == 1)
+        #expect(try warnings(commit: 9).isEmpty)
+        #expect(try warnings(commit: 7, InspectOptions(showsUncommitted: true)).isEmpty)
+    }
+
+    @Test("a transaction that a running node has committed is read, although the node marks it only later")
+    func justCommitted() throws {
+        let directory = try SampleDirectory()
+        try directory.write()
+        let log = try Log.open(directory: directory.path, options: LogOptions(name: "n1"))
+        defer { log.stop() }
+        log.noteCommit(9)
+        #expect(try LogBounds.read(directory.path, patience: .zero).bounds.visible == 7)
+        // The append thread marks the commit after a moment without writes.
+        log.start(completion: { _ in }, failure: { Issue.record("\($0)") })
+        let bounds = try LogBounds.read(directory.path, patience: .seconds(600)).bounds
+        #expect(bounds.visible == 9 && bounds.omission == nil)
+    }
+
+    @Test("nobody waits for a commit in a copy, or in a log that was written long ago", .timeLimit(.minutes(5)), arguments: [true, false])
+    func noWaiting(isCopy: Bool) throws {
+        let directory = try SampleDirectory()
+        try directory.write()
+        if !isCopy {
+            try Log.open(directory: directory.path, options: LogOptions(name: "n1")).stop()
+            try FileManager.default.setAttributes(
+                [.modificationDate: Date(timeIntervalSinceNow: -3600)], ofItemAtPath: directory.lastSegment)
+        }
+        let bounds = try LogBounds.read(directory.path, patience: .seconds(600)).bounds
+        #expect(bounds.visible == 7 && bounds.omission != nil)
+    }
+
     @Test("the hard state's commit index counts too, and a transaction that is committed in part is not printed")
     func commitInHardState() throws {
         let whole = try SampleDirectory()

@@ -59,6 +59,7 @@ public final class SampleDirectory {
         try append(.segment, state.encoded())
     }
 
+    /// Writes the directory without its lock file, like a backup. So tools do not wait for a node to commit the last entries.
     public func write(commit: UInt64? = nil) throws {
         let log = try Log.open(directory: path, options: LogOptions(name: "n1", newIncarnation: 5))
         if let commit { log.noteCommit(commit) }
@@ -66,6 +67,7 @@ public final class SampleDirectory {
         _ = try log.step()
         if commit != nil { _ = try log.step() }
         log.stop()
+        try FileManager.default.removeItem(atPath: "\(path)/lock")
     }
 
     public func append(_ kind: EntryKind, chunk: Chunk = .whole, _ bytes: [UInt8]) throws {

@@ -136,7 +136,7 @@ package struct DefinitionWalk {
     }
 
     private mutating func readDirectory(_ path: String) {
-        guard let log = try? StoredLog(directory: path), let bounds = try? LogBounds(of: log, showsRest: false) else { return }
+        guard let (log, bounds) = try? LogBounds.read(path) else { return }
         for segment in log.segments where segment.firstIndex <= bounds.visible { readFile(segment.path, within: bounds) }
     }
 

@@ -124,6 +124,9 @@ package final class InputFiles {
     /// Whether ``next()`` has to wait for a server.
     package var isIdle: Bool { if options.follows, case .server(let binlog, _) = source { binlog.isIdle } else { false } }
 
+    /// See ``LogBounds/omission``. It is nil unless the input is a data directory that is not followed.
+    package var omission: String? { if case .log(let series) = source { series.bounds.omission } else { nil } }
+
     /// The next file; nil after the last one.
     package func next() throws(ToolError) -> InputFile? {
         switch source {

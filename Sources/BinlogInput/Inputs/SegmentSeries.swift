@@ -17,17 +17,14 @@ final class SegmentSeries {
     private var base: SegmentBase?
 
     init(in directory: String, _ options: InputOptions, _ progress: EntryProgress) throws(ToolError) {
-        let (log, bounds) = try Self.list(directory, options)
-        self.log = log
-        self.bounds = bounds
+        (log, bounds) = try Self.list(directory, options)
         self.options = options
         self.progress = progress
     }
 
     private static func list(_ directory: String, _ options: InputOptions) throws(ToolError) -> (StoredLog, LogBounds) {
-        let log: StoredLog
-        do { log = try StoredLog(directory: directory) } catch { throw ToolError(error) }
-        return (log, try LogBounds(of: log, showsRest: options.showsUncommitted))
+        // A log that is followed shows later commits anyway.
+        try LogBounds.read(directory, showsRest: options.showsUncommitted, patience: options.follows ? .zero : LogBounds.commitPatience)
     }
 
     /// The next segment that may have selected transactions; nil after the last one.

@@ -60,6 +60,8 @@ struct Preflight: ~Copyable {
         if file.isSingleSegment {
             planner.verdict.warn(
                 "\(path) is a segment outside of its data directory: it is read up to the last entry that it marks as committed")
+        } else if let omission = file.bounds?.omission {
+            planner.verdict.warn(omission)
         }
         var bytes = try ByteInput(path: file.readPath, name: path)
         // The bytes of a copy were counted when it was made.
