@@ -82,6 +82,10 @@ enum SampleStatus {
             ),
             (SampleStatus.json(upstream: SampleStatus.upstream(state: "stopped")), "the upstream db1 is stopped"),
             (SampleStatus.json(alerts: #"{"code":"disk","message":"disk nearly full","hint":"purge"}"#), "disk nearly full; purge"),
+            (
+                SampleStatus.json(leader: "null", reachable: false, alerts: #"{"code":"member_removed","message":"gone","hint":"stop"}"#),
+                "gone; stop"
+            ),
         ])
     func degraded(json: [UInt8], complaint: String) throws {
         #expect(try SampleStatus.status(json).complaints == [complaint])

@@ -146,23 +146,21 @@ extension IntegrationTests.ThreeNodes {
             report.leader == "n4" && report.members.contains { $0.name == "n5" && $0.reachable && $0.role == "follower" }
         }
         try await cluster.control("members", "remove", "n5", "--yes")
+        try await last.waitToReport("that it was removed") { $0.alerts.map(\.code) == ["member_removed"] }
         try await last.stop()
 
         try await cluster.control("members", "remove", "n4", "--yes")
         try await cluster.waitForLeader(otherThan: "n4")
         try await cluster.nodes[1].waitToReport("three members") { $0.members.map(\.name).sorted() == NodeCluster.names }
+        try await joining.waitToReport("that it was removed") { $0.alerts.map(\.code) == ["member_removed"] }
         try await joining.stop()
         try await primary.execute("INSERT INTO joined.t (filling) VALUES ('after')")
         try await servers.settle()
         try await servers.expectEqual(["joined"])
 
-        // n4 knows that it was removed.
         _ = try joining.launch()
-        try await eventually("n4 to say why it is not ready") {
-            let answer = try await joining.get("/readyz")
-            return answer.status == 503 && String(decoding: answer.body, as: UTF8.self).contains("it was removed")
-        }
-        // n4 joins again with an empty directory, and is removed while it is down. So now it does not know that it was removed.
+        try await joining.waitToReport("that it was removed, after a restart") { $0.alerts.map(\.code) == ["member_removed"] }
+        // n4 joins again with an empty directory, and is removed while it is down. So its own log does not show that it was removed.
         try await joining.stop()
         try FileManager.default.removeItem(atPath: joining.dataDirectory)
         try await joining.start()
@@ -174,6 +172,7 @@ extension IntegrationTests.ThreeNodes {
         let before = try await cluster.nodes[1].report()
         _ = try joining.launch()
         try await joining.waitToReport("that it asks for votes") { $0.members.contains { $0.name == "n4" && $0.role == "candidate" } }
+        try await joining.waitToReport("what the others have answered") { $0.alerts.map(\.code) == ["member_removed"] }
         try await eventually("kingbus-ctl to ask the next node, because n4 knows no leader") {
             let arguments = ["status", "--admin", "\(joining.adminURL),\(cluster.nodes[1].adminURL)"]
             return try await Command.run(try Repository.program("kingbus-ctl"), arguments).text.contains("answered by  n2 ")
@@ -184,6 +183,8 @@ extension IntegrationTests.ThreeNodes {
         #expect(after.members.map(\.name) == before.members.map(\.name))
         // On a busy machine there may be an election for another reason.
         if isLongRun { #expect(after.term == before.term && after.leader == before.leader) }
-        #expect(try await joining.get("/readyz").status == 503)
+        let readiness = try await joining.get("/readyz")
+        #expect(readiness.status == 503 && String(decoding: readiness.body, as: UTF8.self).contains("it was removed"))
+        #expect(cluster.nodes.allSatisfy { $0.errorLines(with: "was removed from the cluster").isEmpty })
     }
 }

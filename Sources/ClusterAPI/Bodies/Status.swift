@@ -67,6 +67,9 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
 
 /// Something that needs a person's attention.
 public struct AlertAnswer: Codable, Hashable, Sendable {
+    /// The code of the only alert of a node that was removed from its cluster.
+    public static let memberRemoved: String = "member_removed"
+
     /// For programs, in snake case.
     public var code: String
     public var message: String

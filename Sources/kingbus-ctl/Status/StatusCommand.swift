@@ -89,6 +89,8 @@ extension StatusAnswer {
 
     /// Everything that needs attention, worst first; empty if the cluster is healthy.
     var complaints: [String] {
+        // A removed node does not know the state of the cluster.
+        if let alert = alerts.first(where: { $0.code == AlertAnswer.memberRemoved }) { return [alert.message.withHint(alert.hint)] }
         var complaints: [String] = []
         if !hasLeader { complaints.append("there is no leader") }
         for member in members where !member.reachable { complaints.append("member \(member.name) is not reachable") }

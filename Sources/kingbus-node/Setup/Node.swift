@@ -46,6 +46,8 @@ final class Node: AdminBackend, Sendable {
     let pullWatch = Mutex(PullWatch(at: .now()))
     /// The last time at which this node led or knew a leader.
     private let leaderSeen = Mutex(NIODeadline.now())
+    /// See ``isRemoved``.
+    let isRemovalConfirmed = Mutex(false)
     /// Seconds since 1970.
     let startTime = UnixTime.now.seconds
     /// The certificates that the options name.
@@ -204,7 +206,9 @@ final class Node: AdminBackend, Sendable {
             reports.connectionClosed(with: member)
             consensus.connectionClosed(with: member)
         }
-        handlers.request = { [self] _, request in await perform(request) }
+        handlers.request = { [self] member, request in
+            request == MembershipCheck.request ? await membershipCheck(of: member)?.encoded() ?? [] : await perform(request)
+        }
         handlers.report = { [reports, weak peers] member, bytes in
             guard let report = reports.take(bytes, from: member) else { return }
             peers?.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
@@ -273,6 +277,7 @@ final class Node: AdminBackend, Sendable {
             judgeVote()
             consensus.raiseFeatureLevel(reports.levelSupport(term: consensus.raft.term, leader: consensus.raft.id))
         }
+        checkMembership()
         sendReplicasOn()
         keepSecret()
         let isAlone = committed.snapshot.state.membership.members.count < 2
@@ -285,7 +290,8 @@ final class Node: AdminBackend, Sendable {
     }
 
     /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
-    /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources.
+    /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
+    /// for a leader.
     private func sendReplicasOn() {
         let now = NIODeadline.now()
         let hasLeader = consensus.currentRole.leader != nil
@@ -294,8 +300,9 @@ final class Node: AdminBackend, Sendable {
             return now - seen
         }
         let patience = max(Self.leaderlessPatience, .nanoseconds(3 * configuration.electionTimeoutNanoseconds))
-        mysql.setCutOff(silence >= patience)
-        if silence >= patience { mysql.registry.closeWaitingDumps(after: patience) }
+        let isCutOff = silence >= patience || isRemoved
+        mysql.setCutOff(isCutOff)
+        if isCutOff { mysql.registry.closeWaitingDumps(after: patience) }
     }
 
     /// Copies the upstream from the options to the log until the first event of an upstream is committed. Also creates the first user, if there is
@@ -327,7 +334,11 @@ final class Node: AdminBackend, Sendable {
         }
     }
 
-    private func reportRole() { ServiceManager.shared?.report(consensus.currentRole, isReady: isServing) }
+    private func reportRole() {
+        guard let manager = ServiceManager.shared else { return }
+        if isRemoved { return manager.report("removed from the cluster", isReady: isServing) }
+        manager.report(consensus.currentRole, isReady: isServing)
+    }
 
     /// Whether the MySQL port accepts clients.
     var isServing: Bool { ports.mysql.isServing }

@@ -38,6 +38,7 @@ extension Node {
 
     func reasonNotReady() -> String? {
         let state = committed.snapshot.state
+        if isRemoved { return "this node is not a member of the cluster: it was removed" }
         guard consensus.currentRole.leader != nil else {
             let isMember = state.membership.members.contains { memberID($0) == memberID(identity) }
             return isMember
@@ -132,7 +133,11 @@ extension Node {
     // MARK: - Alerts
 
     /// The alerts of the whole cluster, and of the registered MySQL servers.
-    func alerts(_ view: ClusterView) -> [AlertAnswer] { view.alerts + ServerOverview(view: failover.view(), cluster: view).alerts }
+    func alerts(_ view: ClusterView) -> [AlertAnswer] {
+        // Everything else that a removed node knows is out of date.
+        if isRemoved { return [AlertAnswer(removed: identity.name)] }
+        return view.alerts + ServerOverview(view: failover.view(), cluster: view).alerts
+    }
 
     /// The code of an alert about a disk that is nearly full.
     private static let diskSpace = "disk_space"
