@@ -15,9 +15,10 @@ package struct LogBounds {
     let purgeFloor: UInt64
     /// Whether entries above ``visible`` are shown too.
     package let showsRest: Bool
-    /// The last entry that ends with a whole transaction or another event of the upstream. Entries that were added while
-    /// ``read(_:showsRest:patience:)`` waited do not count.
-    private var lastWhole: UInt64
+    /// A warning for the user if whole transactions at the end of the log are not shown; nil if there are none.
+    package private(set) var omission: String?
+    /// See ``EntryMarks/lastWhole``.
+    private let lastWhole: UInt64
 
     /// A running node needs much less time than this to note that its last entry is committed, unless its disk stands still.
     package static let commitPatience: Duration = .seconds(3)
@@ -29,30 +30,33 @@ package struct LogBounds {
     /// writes. So if the last transactions are new and not committed yet, this waits for them. Otherwise a user who has just seen a
     /// transaction in `kingbus-ctl status` would not find it.
     ///
-    /// - Parameter patience: the longest time to wait, also counted from the node's last write.
+    /// - Parameters:
+    ///   - limit: the last entry that the caller reads. Later ones cause no waiting and no ``omission``.
+    ///   - patience: the longest time to wait, also counted from the node's last write.
     package static func read(
-        _ directory: String, showsRest: Bool = false, patience: Duration = commitPatience
+        _ directory: String, through limit: UInt64 = .max, showsRest: Bool = false, patience: Duration = commitPatience
     ) throws(ToolError) -> (log: StoredLog, bounds: LogBounds) {
         let deadline = ContinuousClock.now + patience
-        var awaited = UInt64.max
+        var awaited = limit
         while true {
             let log: StoredLog
             do { log = try StoredLog(directory: directory) } catch { throw ToolError(error) }
-            // Before the entries are read, because that can take long.
-            let mayCommit = .now < deadline && log.timeSinceLastWrite.map { $0 < patience } == true
+            // Decide this before the entries are read, because that can take long.
+            let mayCommit = .now < deadline && log.mayHaveBeenWritten(within: patience)
             var bounds = try LogBounds(of: log, showsRest: showsRest)
+            // Entries that the node adds in the meantime do not count. Otherwise the waiting would not end under steady writes.
             awaited = min(awaited, bounds.lastWhole)
-            bounds.lastWhole = awaited
-            guard awaited > bounds.visible, mayCommit else { return (log, bounds) }
-            usleep(pauseMicroseconds)
+            if awaited > bounds.visible, mayCommit {
+                usleep(pauseMicroseconds)
+                continue
+            }
+            if awaited > bounds.visible, !showsRest {
+                bounds.omission =
+                    "\(directory): the events after entry \(bounds.visible) are left out, because they are not marked as committed; "
+                    + "the node marks or removes them when it runs and has a leader"
+            }
+            return (log, bounds)
         }
-    }
-
-    /// A warning for the user if whole transactions at the end of the log are not shown; nil if there are none.
-    package var omission: String? {
-        guard lastWhole > visible, !showsRest else { return nil }
-        return "the events after entry \(visible) of the log are left out, because they are not marked as committed; "
-            + "the node marks or removes them when it runs and has a leader"
     }
 
     /// Reads the entry headers of the last segment, and of earlier segments until the commit index is certain. In most cases one segment is

@@ -11,8 +11,10 @@ package struct SegmentBounds {
     /// Reads the bounds of the data directory that the file is in, or else those that the file itself gives. Nil if it is not a segment.
     package static func find(of path: String) throws(ToolError) -> SegmentBounds? {
         guard StoredLog.isSegment(path) else { return nil }
-        if let directory = dataDirectory(of: path), (try? StoredLog(directory: directory)) != nil {
-            return SegmentBounds(bounds: try LogBounds.read(directory).bounds, isItsOwn: false)
+        if let directory = dataDirectory(of: path), let log = try? StoredLog(directory: directory) {
+            let next = later(than: path, in: log)?.first
+            return SegmentBounds(
+                bounds: try LogBounds.read(directory, through: next.map { $0.firstIndex - 1 } ?? .max).bounds, isItsOwn: false)
         }
         return SegmentBounds(bounds: try LogBounds(ofSegment: path), isItsOwn: true)
     }
@@ -20,10 +22,15 @@ package struct SegmentBounds {
     /// The segments with committed entries after the segment that the user named. Nil if the file is not in a data directory.
     static func segments(behind path: String) -> (files: [StoredLog.SegmentFile], bounds: LogBounds)? {
         guard StoredLog.isSegment(path), let directory = dataDirectory(of: path), let (log, bounds) = try? LogBounds.read(directory),
-            let name = path.split(separator: "/").last,
-            let place = log.segments.firstIndex(where: { $0.path.split(separator: "/").last == name })
+            let later = later(than: path, in: log)
         else { return nil }
-        return (log.segments[(place + 1)...].filter { $0.firstIndex <= bounds.visible }, bounds)
+        return (later.filter { $0.firstIndex <= bounds.visible }, bounds)
+    }
+
+    /// The segments after the one with this file's name; nil if the log does not have it.
+    private static func later(than path: String, in log: StoredLog) -> ArraySlice<StoredLog.SegmentFile>? {
+        let name = path.split(separator: "/").last
+        return log.segments.firstIndex { $0.path.split(separator: "/").last == name }.map { log.segments[($0 + 1)...] }
     }
 
     /// The data directory, which is the parent of the folder with the segments.

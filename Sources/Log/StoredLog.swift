@@ -64,12 +64,16 @@ public struct StoredLog: Sendable {
         return error(": it has no folder named segments", hint: "name the directory that --data-dir names")
     }
 
-    /// How long ago a node wrote to the last segment. Nil if there is no segment, or if this is a copy on which no node has run.
-    public var timeSinceLastWrite: Duration? {
+    /// Whether a node may have written to the last segment a short time ago. It has not if the directory has no lock file, like a backup.
+    public func mayHaveBeenWritten(within time: Duration) -> Bool {
         var (status, now) = (stat(), timespec())
-        guard (try? fileSystem.exists(directory.lock)) == true, let last = segments.last, stat(last.path, &status) == 0 else { return nil }
+        guard (try? fileSystem.exists(directory.lock)) == true, let last = segments.last, stat(last.path, &status) == 0 else {
+            return false
+        }
         clock_gettime(CLOCK_REALTIME, &now)
-        return .seconds(now.tv_sec) - .seconds(status.st_mtim.tv_sec) + .nanoseconds(now.tv_nsec - status.st_mtim.tv_nsec)
+        let age = Duration.seconds(now.tv_sec) - .seconds(status.st_mtim.tv_sec) + .nanoseconds(now.tv_nsec - status.st_mtim.tv_nsec)
+        // The file's time may be from another machine's clock.
+        return age < time && .zero - age < time
     }
 
     /// Whether the path names a directory.

@@ -138,7 +138,7 @@ struct Inspection: ~Copyable {
         inputOptions.stopper = options.stopper
         inputOptions.tell = options.tell
         let files = try InputFiles(of: input, inputOptions)
-        if let omission = files.omission { options.tell("\(input): \(omission); --uncommitted prints them") }
+        if let omission = files.omission { options.tell("\(omission); --uncommitted prints them") }
         while !writer.isDone {
             if files.isIdle { flush() }
             guard !writer.isDone, let file = try files.next() else { break }

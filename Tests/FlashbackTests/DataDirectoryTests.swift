@@ -57,7 +57,15 @@ import ToolArguments
         try killed.write(commit: 1)
         let verdict = try Undo(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
         #expect(verdict.transactionCount == 0)
-        #expect(verdict.warnings.count { $0.hasPrefix("the events after entry 1 of the log are left out") } == 1)
+        #expect(verdict.warnings.count { $0.contains("the events after entry 1 are left out") } == 1)
+    }
+
+    @Test("there is no such warning for an earlier segment")
+    func noOmission() throws {
+        let killed = try SampleDirectory()
+        try killed.write()
+        let warnings = try killed.segments.map { try Undo(output: .binlog).examine([$0]).verdict.warnings }
+        #expect(warnings.map { $0.contains { $0.contains("are left out") } } == [false, true])
     }
 
     @Test("a log without all committed entries is refused, wherever it ends")

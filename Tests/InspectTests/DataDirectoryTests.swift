@@ -50,7 +50,7 @@ import ToolArguments
             var (options, lines) = (options, [String]())
             options.tell = { lines.append($0) }
             #expect(try Inspected([directory.path], options).error == nil)
-            return lines.filter { $0.contains("the events after entry 7 of the log are left out") }
+            return lines.filter { $0.contains("the events after entry 7 are left out") }
         }
         #expect(try warnings(commit: 7).count == 1)
         #expect(try warnings(commit: 8).count == 1)
@@ -72,17 +72,29 @@ import ToolArguments
         #expect(bounds.visible == 9 && bounds.omission == nil)
     }
 
-    @Test("nobody waits for a commit in a copy, or in a log that was written long ago", .timeLimit(.minutes(5)), arguments: [true, false])
-    func noWaiting(isCopy: Bool) throws {
+    @Test("binlog-inspect waits for the mark for three seconds after a node's last write")
+    func waiting() throws {
         let directory = try SampleDirectory()
         try directory.write()
-        if !isCopy {
+        try Log.open(directory: directory.path, options: LogOptions(name: "n1")).stop()
+        let written = Date()
+        try FileManager.default.setAttributes([.modificationDate: written], ofItemAtPath: directory.lastSegment)
+        #expect(entries(try Inspected([directory.path])) == Array(1...7))
+        #expect(Date().timeIntervalSince(written) > 2.9)
+    }
+
+    @Test("nobody waits for a commit in a backup, or if the last write is not recent", arguments: [nil, -3600, 3600] as [Double?])
+    func noWaiting(secondsUntilWrite: Double?) throws {
+        let directory = try SampleDirectory()
+        try directory.write()
+        if let secondsUntilWrite {
             try Log.open(directory: directory.path, options: LogOptions(name: "n1")).stop()
-            try FileManager.default.setAttributes(
-                [.modificationDate: Date(timeIntervalSinceNow: -3600)], ofItemAtPath: directory.lastSegment)
+            let time = Date(timeIntervalSinceNow: secondsUntilWrite)
+            try FileManager.default.setAttributes([.modificationDate: time], ofItemAtPath: directory.lastSegment)
         }
-        let bounds = try LogBounds.read(directory.path, patience: .seconds(600)).bounds
-        #expect(bounds.visible == 7 && bounds.omission != nil)
+        let began = ContinuousClock.now
+        let bounds = try LogBounds.read(directory.path, patience: .seconds(300)).bounds
+        #expect(bounds.visible == 7 && bounds.omission != nil && began.duration(to: .now) < .seconds(200))
     }
 
     @Test("the hard state's commit index counts too, and a transaction that is committed in part is not printed")
