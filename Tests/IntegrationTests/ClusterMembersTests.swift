@@ -104,6 +104,32 @@ extension IntegrationTests.ThreeNodes {
         try await second.waitToReport("a leader") { $0.leader != nil && $0.members.allSatisfy(\.reachable) }
     }
 
+    @Test("a removed node learns that from a follower, if it does not know the leader")
+    func removedBeforeLeaderJoined() async throws {
+        let first = try await NodeProcess.start(upstreamPort: nil)
+        func control(_ arguments: String...) async throws {
+            try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + ["--admin", first.adminURL])
+        }
+        func addLeader(_ name: String) async throws -> NodeProcess {
+            let flags = ["--join", first.adminURL, "--secret-file", first.dataDirectory + "/secret", "--leader-priority", "90"]
+            let node = try NodeProcess(name, upstreamPort: nil, as: MySQLServer.Account(), flags: flags)
+            try await node.start()
+            try await first.waitToReport("\(name) as the leader") { $0.leader == name }
+            return node
+        }
+        // A leader applies its own removal, so its log no longer shows that it ever was a member.
+        let removed = try await addLeader("n2")
+        try await control("members", "remove", "n2", "--yes")
+        try await removed.waitToReport("that it was removed") { $0.alerts.map(\.code) == ["member_removed"] }
+        try await removed.stop()
+        let leader = try await addLeader("n3")
+        _ = try removed.launch()
+        try await removed.waitToReport("that it was removed, after a restart") { $0.alerts.map(\.code) == ["member_removed"] }
+        let refused = try await Command.run(try Repository.program("kingbus-ctl"), ["leader", "transfer", "--admin", removed.adminURL])
+        #expect(refused.status != .code(0) && refused.errors.contains("n2 was removed from the cluster"), "\(refused.errors)")
+        for node in [first, leader] { #expect(node.errorLines(with: "was removed from the cluster").isEmpty) }
+    }
+
     @Test("a node that joins while rows are written votes by itself once it has caught up, leads, is taken out, and stays out")
     func nodeJoins() async throws {
         let servers = try ClusterServers.current

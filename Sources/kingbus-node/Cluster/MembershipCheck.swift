@@ -12,15 +12,16 @@ struct MembershipCheck: Codable, Hashable, Sendable {
     /// Whether it is a member by the whole log, including entries that are not committed.
     var isLatestMember: Bool
     var appliedIndex: UInt64
-    var term: UInt64
-    var isLeader: Bool
+    /// Whether a majority has confirmed that these entries include everything that was committed when the question arrived.
+    var isCurrent = false
+
+    var isMember: Bool { isAppliedMember || isLatestMember }
 
     /// Whether another node's answer proves that this node was removed.
     ///
     /// It is not enough that the other node does not know this one: its log may end before the entry that added this node.
     func isRemoved(by answer: MembershipCheck) -> Bool {
-        guard !answer.isAppliedMember, !answer.isLatestMember else { return false }
-        return isAppliedMember && answer.appliedIndex >= appliedIndex || answer.isLeader && answer.term >= term
+        !answer.isMember && (answer.isCurrent || isAppliedMember && answer.appliedIndex >= appliedIndex)
     }
 
     func encoded() -> [UInt8] { (try? JSONEncoder().encode(self)).map(Array.init) ?? [] }

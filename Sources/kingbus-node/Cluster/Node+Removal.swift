@@ -13,7 +13,7 @@ extension Node {
     /// Whether another node has confirmed that this one was removed, and this node has no leader.
     var isRemoved: Bool { consensus.currentRole.leader == nil && isRemovalConfirmed.withLock { $0 } }
 
-    /// Asks the other nodes whether this one is still a member, if it has no leader. Call this once a second.
+    /// Asks the other nodes whether this one is still a member, if it has no leader.
     func checkMembership() {
         // A leader only sends to members.
         guard consensus.currentRole.leader == nil else { return isRemovalConfirmed.withLock { $0 = false } }
@@ -21,7 +21,8 @@ extension Node {
         for peer in peers.reachable {
             Task {
                 guard let bytes = try? await peers.request(MembershipCheck.request, of: peer, timeout: Self.checkTimeout),
-                    let answer = MembershipCheck(decoding: bytes), let own = await membershipCheck(of: memberID(identity)),
+                    let answer = MembershipCheck(decoding: bytes),
+                    let own = try? await consensus.loop.submit({ [self] in consensus.membership(of: memberID(identity)) }).get(),
                     own.isRemoved(by: answer), consensus.currentRole.leader == nil
                 else { return }
                 noteRemoval()
@@ -29,15 +30,20 @@ extension Node {
         }
     }
 
-    /// What this node knows about a node's membership; nil if this node is stopping.
-    func membershipCheck(of member: MemberID) async -> MembershipCheck? {
-        try? await consensus.loop.submit { [consensus] in
-            let applied = consensus.committed.snapshot.state
-            return MembershipCheck(
-                isAppliedMember: applied.membership.members.contains { memberID($0) == member },
-                isLatestMember: consensus.name(of: member) != nil, appliedIndex: applied.index, term: consensus.raft.term,
-                isLeader: consensus.raft.role == .leader)
-        }.get()
+    /// Answers a node that asks whether it is still a member. The answer is empty if this node is stopping.
+    func answerMembership(of member: MemberID) async -> [UInt8] {
+        let answer = consensus.loop.flatSubmit { [consensus] in
+            let known = consensus.membership(of: member)
+            guard !known.isMember, consensus.raft.leader != nil else { return consensus.loop.makeSucceededFuture(known) }
+            let promise = consensus.loop.makePromise(of: MembershipCheck.self)
+            consensus.catchUp(timeout: 1) { isCurrent in
+                var check = consensus.membership(of: member)
+                check.isCurrent = isCurrent
+                promise.succeed(check)
+            }
+            return promise.futureResult
+        }
+        return (try? await answer.get())?.encoded() ?? []
     }
 
     private func noteRemoval() {
@@ -47,6 +53,16 @@ extension Node {
         }
         let alert = AlertAnswer(removed: identity.name)
         if isNew { logger.warning("\(alert.message)", metadata: ["hint": "\(alert.hint)"]) }
+    }
+}
+
+extension Consensus {
+    /// What this node's log says about a node's membership. Call this on the loop.
+    fileprivate func membership(of member: MemberID) -> MembershipCheck {
+        let applied = committed.snapshot.state
+        return MembershipCheck(
+            isAppliedMember: applied.membership.members.contains { memberID($0) == member }, isLatestMember: name(of: member) != nil,
+            appliedIndex: applied.index)
     }
 }
 

@@ -207,7 +207,7 @@ final class Node: AdminBackend, Sendable {
             consensus.connectionClosed(with: member)
         }
         handlers.request = { [self] member, request in
-            request == MembershipCheck.request ? await membershipCheck(of: member)?.encoded() ?? [] : await perform(request)
+            request == MembershipCheck.request ? await answerMembership(of: member) : await perform(request)
         }
         handlers.report = { [reports, weak peers] member, bytes in
             guard let report = reports.take(bytes, from: member) else { return }

@@ -3,12 +3,12 @@ import Testing
 @testable import kingbus_node
 
 @Suite struct MembershipCheckTests {
-    private let member = MembershipCheck(isAppliedMember: true, isLatestMember: true, appliedIndex: 40, term: 4, isLeader: false)
+    private let member = MembershipCheck(isAppliedMember: true, isLatestMember: true, appliedIndex: 40)
     /// It still reads the part of the log from before it was added, or has applied its own removal.
-    private let stranger = MembershipCheck(isAppliedMember: false, isLatestMember: false, appliedIndex: 40, term: 4, isLeader: false)
+    private let stranger = MembershipCheck(isAppliedMember: false, isLatestMember: false, appliedIndex: 40)
 
-    private func denial(appliedIndex: UInt64, term: UInt64 = 4, isLeader: Bool = false) -> MembershipCheck {
-        MembershipCheck(isAppliedMember: false, isLatestMember: false, appliedIndex: appliedIndex, term: term, isLeader: isLeader)
+    private func denial(appliedIndex: UInt64, isCurrent: Bool = false) -> MembershipCheck {
+        MembershipCheck(isAppliedMember: false, isLatestMember: false, appliedIndex: appliedIndex, isCurrent: isCurrent)
     }
 
     @Test func `a member believes only a node that has applied at least as much`() {
@@ -16,14 +16,13 @@ import Testing
         #expect(!member.isRemoved(by: denial(appliedIndex: 39)))
     }
 
-    @Test func `a node that does not find itself in its log believes only a leader of its term or a later one`() {
+    @Test func `a node that does not find itself in its log believes only an answer that a majority has confirmed`() {
         #expect(!stranger.isRemoved(by: denial(appliedIndex: 90)))
-        #expect(!stranger.isRemoved(by: denial(appliedIndex: 90, term: 3, isLeader: true)))
-        #expect(stranger.isRemoved(by: denial(appliedIndex: 90, term: 4, isLeader: true)))
+        #expect(stranger.isRemoved(by: denial(appliedIndex: 90, isCurrent: true)))
     }
 
     @Test func `a change that is not committed removes nobody`() {
-        var (adding, removing) = (denial(appliedIndex: 90, isLeader: true), denial(appliedIndex: 90, isLeader: true))
+        var (adding, removing) = (denial(appliedIndex: 90, isCurrent: true), denial(appliedIndex: 90, isCurrent: true))
         adding.isLatestMember = true
         removing.isAppliedMember = true
         for answer in [adding, removing] { #expect(!member.isRemoved(by: answer) && !stranger.isRemoved(by: answer)) }

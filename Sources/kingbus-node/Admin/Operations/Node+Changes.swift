@@ -18,6 +18,12 @@ extension Node {
     /// - Returns: the leader's answer; nil if this node is the leader.
     /// - Throws: 503 if there is no leader, 504 if it does not answer in time, 413 if the change is too large to be passed on.
     func forward(_ change: ForwardedChange) async throws(AdminError) -> AdminAnswer? {
+        guard !isRemoved else {
+            // With this code, clients ask the next node.
+            throw AdminError(
+                .serviceUnavailable, code: "no_leader", message: "\(identity.name) was removed from the cluster, and cannot make changes",
+                hint: "Send the change to a member.")
+        }
         var change = change
         let role = await roleWithLeader()
         if role.isLeader { return nil }
