@@ -25,6 +25,22 @@ extension IntegrationTests {
             try await node.waitToHold(try await primary.executedGTIDSet())
         }
 
+        @Test("transactions of several sources that are not committed yet do not keep a node from pulling")
+        func ownedGTIDs() async throws {
+            let primary = try await MySQLServer.start("primary")
+            try await primary.create()
+            let gtids = ["11111111-2222-3333-4444-555555555555:7", "9bcdb99b-0095-11f2-ae0e-02fc00000001:2316"]
+            for gtid in gtids { Task { try await primary.execute("SET gtid_next = '\(gtid)'; DO SLEEP(600)") } }
+            try await eventually("sessions to own the GTIDs") {
+                try await gtids.allSatisfy(primary.value("SELECT @@GLOBAL.gtid_owned").contains)
+            }
+            let node = try await NodeProcess.start(upstreamPort: primary.port)
+            try await node.waitToHold(try await primary.executedGTIDSet())
+            #expect(node.errorLines(with: "gtid_owned") == [])
+            // This ends the sessions.
+            await primary.kill()
+        }
+
         @Test("an upstream that cannot be reached is named once, and is pulled from when it comes")
         func unreachable() async throws {
             let primary = try await MySQLServer.start("primary")

@@ -269,15 +269,12 @@ struct UpstreamPreparation {
         }
     }
 
-    /// Removes the owners from `gtid_owned`: in `uuid:5#12:6#13`, the thread 12 owns the number 5.
+    /// Turns `gtid_owned` into the text of a GTID set. In `uuid:5#12:6#13`, the thread 12 owns the number 5.
+    ///
+    /// The next UUID follows the digits of a thread without a separator (`Owned_gtids::to_string` in sql/rpl_gtid.h). So it is found by its
+    /// first hyphen.
     private static func withoutOwners(_ text: String) -> String {
-        var result = ""
-        var isOwner = false
-        for character in text {
-            if character == "#" { isOwner = true } else if isOwner, !character.isNumber { isOwner = false }
-            if !isOwner { result.append(character) }
-        }
-        return result
+        text.replacing(/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/) { ",\($0.output)" }.replacing(/#[0-9]+/, with: "")
     }
 
     private mutating func compareSets(_ executed: GTIDSet) throws(UpstreamFailure) {

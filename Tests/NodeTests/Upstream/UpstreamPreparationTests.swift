@@ -278,11 +278,18 @@ import Testing
     @Test func `a transaction that waits for its acknowledgement is owned, and no errant one`() {
         var preparation = UpstreamPreparation(ours(executed: "1-12"))
         let failure = run(
-            &preparation, facts: facts(), owned: "\(Self.uuid):10#41:11#42:12#7,\n4e11fa47-71ca-11e1-9e33-c80aa9429562:5#3",
+            &preparation, facts: facts(), owned: "\(Self.uuid):10#41:11#42:12#74e11fa47-71ca-11e1-9e33-c80aa9429562:5#3",
             executed: "\(Self.uuid):1-9")
         #expect(failure == nil)
         #expect(preparation.facts.owned.isSubset(of: SourceFile.set("10-12")) == false)
         #expect(SourceFile.set("10-12").isSubset(of: preparation.facts.owned))
+    }
+
+    @Test func `owned transactions of several sources and tags are read as MySQL writes them`() throws {
+        let (first, second) = ("11111111-2222-3333-4444-555555555555", "ebcdb99b-0095-11f2-ae0e-02fc00000001")
+        var preparation = UpstreamPreparation(ours())
+        #expect(run(&preparation, facts: facts(), owned: "\(first):9#12:3#10\(first):abc:2#14\(second):only:4#15:8#17") == nil)
+        #expect(preparation.facts.owned == (try GTIDSet(parsing: "\(first):3:9:abc:2,\(second):only:4:8")))
     }
 
     @Test(arguments: ["not a set", "\(uuid):0", "\(uuid):5-"])
