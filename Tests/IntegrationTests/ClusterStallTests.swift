@@ -30,4 +30,20 @@ extension IntegrationTests.ThreeNodes {
         try await leader.waitToReport("what the primary has") { $0.executedGTIDSet == executed }
         #expect(try await cluster.control("verify").contains("n1, n2, n3 agree up to entry"))
     }
+
+    @Test("a leader that stood still does not take the next leader for a copy of the cluster")
+    func leaderStalls() async throws {
+        let cluster = try NodeCluster(upstreamPort: try ClusterServers.current.primary.port)
+        try await cluster.startAll()
+        let leader = try await cluster.waitForLeader()
+        try await leader.waitToReport("that it pulls") { $0.upstream.state == "running" }
+        cluster.pause(leader.name)
+        try await cluster.others(than: leader.name)[0].waitToReport("that another node pulls") {
+            $0.leader != nil && $0.leader != leader.name && $0.upstream.state == "running"
+        }
+        cluster.resume(leader.name)
+        try await leader.waitToReport("another leader") { $0.leader != nil && $0.leader != leader.name }
+        try await leader.stop()
+        #expect(leader.errorLines(with: "same_server_uuid") == [])
+    }
 }

@@ -235,9 +235,9 @@ struct DumpAssembler {
         // As sql/rpl_source.cc and sql/rpl_binlog_sender.cc write them.
         if error.message.contains("same server_uuid") {
             return .refused(
-                "same_server_uuid", message,
+                UpstreamFailure.sameUUIDCode, message,
                 hint:
-                    "Another cluster or replica has this cluster's server_uuid, as a copied data directory has. Stop it, or make it anew with an empty data directory."
+                    "Another cluster or replica has this cluster's server_uuid, as a copied data directory has. Stop it, or start it again with an empty data directory."
             )
         }
         if error.message.contains("max_allowed_packet") {

@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOCore
 import NIOPosix
+import Raft
 import Synchronization
 
 /// Pulls from the cluster's upstream while this node leads. It connects to the first candidate that can be used, passes batches to consensus, and
@@ -384,11 +385,17 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     func failed(_ candidate: Int, _ failure: UpstreamFailure, after progress: CandidateChoice.Progress = .none) {
         guard choice.ended(candidate, failure, after: progress, at: .now()) else { return }
         let metadata: Logger.Metadata = ["code": "\(failure.code)", "hint": "\(failure.hint)"]
-        if choice.isBlocked {
-            logger.error("ingest is blocked: \(failure.message)", metadata: metadata)
-        } else {
-            logger.warning("\(failure.message)", metadata: metadata)
+        let report: @Sendable (Bool) -> Void = { [logger, isBlocked = choice.isBlocked] isLeader in
+            guard isLeader else { return }
+            if isBlocked {
+                logger.error("ingest is blocked: \(failure.message)", metadata: metadata)
+            } else {
+                logger.warning("\(failure.message)", metadata: metadata)
+            }
         }
+        // The dump of a leader that stood still ends in this way as soon as the next leader connects. That is not a fault.
+        guard failure.code == UpstreamFailure.sameUUIDCode else { return report(true) }
+        consensus.confirmLeadership(term: consensus.raft.term, completion: report)
     }
 
     /// Bars a server: Kingbus does not pull from it until a person allows it, even if it looks healthy again.

@@ -113,6 +113,8 @@ extension UpstreamFailure {
     static let accessDeniedCode = "access_denied"
     /// The server refuses connections without compression. Kingbus connects again at once, with compression.
     static let compressionCode = "compression"
+    /// The server has ended the dump because another one with the same `server_uuid` has begun.
+    static let sameUUIDCode = "same_server_uuid"
 
     /// One failure for several servers: the first one's, with the messages of all.
     static func joining(_ failures: [UpstreamFailure]) -> UpstreamFailure? {
