@@ -114,6 +114,21 @@ extension IntegrationTests {
             await former.kill()
         }
 
+        @Test("a transaction that a node has just reported is found in its directory, and in a backup")
+        func justCommitted() async throws {
+            let (primary, account) = (try await MySQLServer.start("db1"), MySQLServer.Account(name: "kingbus"))
+            try await primary.create(account)
+            let node = try await NodeProcess.start(upstreamPort: primary.port, as: account)
+            let folder = try TemporaryFolder("backup")
+            for (database, input) in [("in_directory", node.dataDirectory), ("in_backup", folder.file("copy"))] {
+                try await primary.execute("CREATE DATABASE \(database)")
+                try await node.waitToHold(try await primary.executedGTIDSet())
+                if input != node.dataDirectory { try await control("backup", node.dataDirectory, input) }
+                let shown = try await Command.succeed(try Repository.program("binlog-inspect"), [input])
+                #expect(shown.text.contains("CREATE DATABASE \(database)") && shown.errors.isEmpty, "\(shown.errors)")
+            }
+        }
+
         @Test("a backup that was made during writes begins a new cluster, which has every row of the primary")
         func restoredBackup() async throws {
             let servers = try await start()

@@ -1,4 +1,5 @@
 import ArgumentParser
+import BinlogInput
 import ClusterAPI
 import Common
 import FoundationEssentials
@@ -56,6 +57,9 @@ struct BackupCommand: AsyncParsableCommand {
         // The passwords in the copied log may be encrypted with the secrets from before or after the copy.
         let former = try secrets(in: directory)
         if try !secrets(in: target).isEmpty { try add(former) }
+        // This waits until the node has marked its last commits. Otherwise the tools would leave them out of the copy. If the directory cannot
+        // be read, the next step reports that.
+        _ = try? LogBounds.read(directory)
         let result: LogBackup.Result
         do throws(LogError) { result = try LogBackup(of: directory, in: target).update() } catch { throw ClusterError(error) }
         try add(try secrets(in: directory) + former)
