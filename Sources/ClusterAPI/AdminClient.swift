@@ -38,6 +38,8 @@ package struct AdminClient: Sendable {
     package struct Answer: Sendable {
         package let endpoint: String
         package let body: [UInt8]
+        /// False if the node knows no leader, so that the answer may be out of date. Older releases do not report this.
+        package fileprivate(set) var hasLeader: Bool = true
 
         package init(endpoint: String, body: [UInt8]) {
             self.endpoint = endpoint
@@ -53,6 +55,9 @@ package struct AdminClient: Sendable {
             }
         }
     }
+
+    /// The header with which a node reports that it knows no leader.
+    package static let noLeaderHeader: String = "Kingbus-No-Leader"
 
     package static let defaultEndpoint = "http://127.0.0.1:8707"
 
@@ -107,7 +112,27 @@ package struct AdminClient: Sendable {
         return try outcome.get()
     }
 
-    package func get(_ path: String) async throws(ClusterError) -> Answer { try await send(.GET, path) }
+    /// The longest time to wait for a better answer than the first one.
+    private static let betterAnswerTime = Duration.seconds(2)
+
+    /// Asks the nodes in turn. If the first one that answers knows no leader, it may be cut off or removed, so the others are asked, too.
+    ///
+    /// - Parameter hasLeader: whether an answer is from a node that knows a leader.
+    /// - Returns: the first answer if no node knows a leader.
+    package func get(
+        _ path: String, hasLeader: @escaping @Sendable (Answer) -> Bool = \.hasLeader
+    ) async throws(ClusterError) -> Answer {
+        let first = try await send(.GET, path)
+        guard !hasLeader(first) else { return first }
+        return await withTaskGroup(of: Answer?.self) { group in
+            for endpoint in endpoints where endpoint != first.endpoint {
+                group.addTask { try? await get(path, from: endpoint, within: Self.betterAnswerTime) }
+            }
+            defer { group.cancelAll() }
+            for await case let answer? in group where hasLeader(answer) { return answer }
+            return first
+        }
+    }
 
     /// Asks one node only.
     package func get(_ path: String, from endpoint: String) async throws(ClusterError) -> Answer {
@@ -244,9 +269,11 @@ package struct AdminClient: Sendable {
         LogLevel.debug.tell("\(method.rawValue) \(endpoint)\(path)", tool: tool, threshold: threshold)
         let status: HTTPResponseStatus
         let bytes: [UInt8]
+        let hasLeader: Bool
         do {
             let response = try await http.execute(request, timeout: time)
             status = response.status
+            hasLeader = !response.headers.contains(name: Self.noLeaderHeader)
             bytes = Array(buffer: try await response.body.collect(upTo: Self.maxAnswerBytes))
         } catch let error as NIOTooManyBytesError {
             throw ClusterError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
@@ -258,7 +285,9 @@ package struct AdminClient: Sendable {
         }
         guard (200..<300).contains(status.code) else { throw Self.failure(status, bytes, endpoint) }
         known.addresses.withLock { $0.answered(endpoint) }
-        return Answer(endpoint: endpoint, body: bytes)
+        var answer = Answer(endpoint: endpoint, body: bytes)
+        answer.hasLeader = hasLeader
+        return answer
     }
 
     /// The user who runs this program, as `name@machine`. A header may only have visible ASCII characters.

@@ -36,6 +36,14 @@ import Testing
         #expect(try refusal(replica("\(Self.source):1-5"))?.hasSuffix("the cluster has purged: \(Self.source):6-10") == true)
     }
 
+    @Test("a node without a leader is no reason to copy a replica again")
+    func noLeader() throws {
+        var status = try status()
+        status.leader = nil
+        let error = #expect(throws: ClusterError.self) { try Attachment(replica: replica("\(Self.source):1-24"), status: status).check() }
+        #expect(error?.message == "n1 knows no leader, so it is not known whether the cluster has these transactions: \(Self.source):24")
+    }
+
     @Test("a server with transactions of its own is refused, and they are named")
     func ownTransactions() throws {
         let replica = try replica("\(Self.source):1-20,\(Self.own):1-2")

@@ -125,6 +125,13 @@ extension IntegrationTests.ThreeNodes {
         let leader = try await addLeader("n3")
         _ = try removed.launch()
         try await removed.waitToReport("that it was removed, after a restart") { $0.alerts.map(\.code) == ["member_removed"] }
+        for command in [["members", "list"], ["verify"]] {
+            try await eventually("\(command) to show the members of today") {
+                let arguments = command + ["--admin", "\(removed.adminURL),\(first.adminURL)"]
+                let text = try await Command.succeed(try Repository.program("kingbus-ctl"), arguments).text
+                return text.contains("\nn3 ") && !text.contains("\nn2 ")
+            }
+        }
         let refused = try await Command.run(try Repository.program("kingbus-ctl"), ["leader", "transfer", "--admin", removed.adminURL])
         #expect(refused.status != .code(0) && refused.errors.contains("n2 was removed from the cluster"), "\(refused.errors)")
         for node in [first, leader] { #expect(node.errorLines(with: "was removed from the cluster").isEmpty) }

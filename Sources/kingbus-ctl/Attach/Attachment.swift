@@ -66,6 +66,11 @@ struct Attachment {
                     + " register it first: kingbus-ctl servers add NAME URL")
         }
         let unknown = try unknown().all
+        guard unknown.isEmpty || status.hasLeader else {
+            throw ClusterError(
+                .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
+                hint: "run the command again when kingbus-ctl status shows a leader")
+        }
         guard unknown.isEmpty else {
             let reset = replica.version >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
             throw refuse(

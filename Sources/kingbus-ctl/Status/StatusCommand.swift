@@ -30,7 +30,9 @@ struct StatusCommand: RepeatedCommand {
     func look(_ client: AdminClient) async throws(ClusterError) -> Look {
         let deadline = ContinuousClock.now + Self.takeoverTime
         while true {
-            let (answer, status) = try await ask(client)
+            // Nodes of older releases report only in the body that they have no leader.
+            let answer = try await client.get("/v1/status") { (try? $0.decoded(StatusAnswer.self).hasLeader) == true }
+            let status = try answer.decoded(StatusAnswer.self)
             guard status.isTakingOver, .now < deadline else {
                 let servers = connection.output == .table ? await servers(client, answer.endpoint, status) : []
                 return Look(answer: answer, outcome: status.complaints.isEmpty ? .success : .degraded) {
@@ -40,34 +42,6 @@ struct StatusCommand: RepeatedCommand {
             // If the task is cancelled, the next request reports it.
             try? await Task.sleep(for: Self.pollInterval)
         }
-    }
-}
-
-extension StatusCommand {
-    private static let patience = Duration.seconds(2)
-
-    /// Asks the other nodes, too, if the first one that answers knows no leader: it may have been removed from the cluster, or be cut off.
-    private func ask(_ client: AdminClient) async throws(ClusterError) -> (AdminClient.Answer, StatusAnswer) {
-        let first = try await client.get("/v1/status")
-        let status = try first.decoded(StatusAnswer.self)
-        guard !status.hasLeader else { return (first, status) }
-        let better = await withTaskGroup(of: (AdminClient.Answer, StatusAnswer)?.self) { group -> (AdminClient.Answer, StatusAnswer)? in
-            for endpoint in client.endpoints where endpoint != first.endpoint {
-                group.addTask {
-                    guard let answer = try? await client.get("/v1/status", from: endpoint, within: Self.patience),
-                        let status = try? answer.decoded(StatusAnswer.self), status.hasLeader
-                    else { return nil }
-                    return (answer, status)
-                }
-            }
-            for await found in group {
-                guard let found else { continue }
-                group.cancelAll()
-                return found
-            }
-            return nil
-        }
-        return better ?? (first, status)
     }
 
     /// The registered MySQL servers. If the node does not answer this request, the status is shown without them.

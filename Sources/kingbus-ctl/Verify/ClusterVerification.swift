@@ -49,16 +49,22 @@ struct ClusterVerification {
         return agreement
     }
 
-    /// The cluster as the first node that answers sees it, and that node's address.
+    /// The cluster as one node sees it, and that node's address. A node with a leader is preferred, because others may not know the members.
     private func anyStatus() async throws(ClusterError) -> (StatusAnswer, String) {
         var failures: [ClusterError] = []
+        var leaderless: (StatusAnswer, String)?
         for endpoint in endpoints {
-            do throws(ClusterError) { return (try await get("/v1/status", endpoint).decoded(StatusAnswer.self), endpoint) } catch {
-                guard error.code == .unreachable else { throw error }
+            do throws(ClusterError) {
+                let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
+                if status.hasLeader { return (status, endpoint) }
+                leaderless = leaderless ?? (status, endpoint)
+            } catch {
+                guard error.code == .unreachable || leaderless != nil else { throw error }
                 failures.append(error)
             }
         }
-        throw AdminClient.noAnswer(failures)
+        guard let leaderless else { throw AdminClient.noAnswer(failures) }
+        return leaderless
     }
 
     /// Finds the address at which a member answers, and what it has applied.

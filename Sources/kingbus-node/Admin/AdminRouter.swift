@@ -1,3 +1,5 @@
+import ClusterAPI
+import HTTPTypes
 import Hummingbird
 
 /// Serves the routes at their paths. Every other path and method gets an error in JSON.
@@ -30,7 +32,9 @@ enum AdminRouter {
         let path = request.uri.path
         guard let parameters = AdminPath(route.path).parameters(in: path) else { throw .notFound }
         guard route.method != .get else {
-            return try await route.respond(AdminRequest(parameters: parameters, query: try route.readQuery(request.uri)))
+            var answer = try await route.respond(AdminRequest(parameters: parameters, query: try route.readQuery(request.uri)))
+            if !backend.hasLeader, let name = HTTPField.Name(AdminClient.noLeaderHeader) { answer.headers[name] = "1" }
+            return answer
         }
         guard path.utf8.count <= AdminLimits.maxPathBytes else {
             throw AdminError(.uriTooLong, code: "path_too_long", message: "the path is longer than \(AdminLimits.maxPathBytes) bytes")

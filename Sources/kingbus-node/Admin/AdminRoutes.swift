@@ -11,6 +11,8 @@ protocol AdminBackend: Sendable {
     /// - Returns: the leader's answer; nil if this node has to carry the change out itself.
     func forward(_ change: ForwardedChange) async throws(AdminError) -> AdminAnswer?
 
+    /// Whether the node leads or knows a leader. If not, what it knows about the cluster may be out of date.
+    var hasLeader: Bool { get }
     /// Why the node cannot serve replicas now; nil if it can. Probes ask often, so this must not wait.
     func reasonNotReady() -> String?
     func writeMetrics(_ metrics: inout MetricsWriter)

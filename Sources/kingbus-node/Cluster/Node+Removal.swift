@@ -11,19 +11,19 @@ extension Node {
     private static let checkTimeout = TimeAmount.seconds(1)
 
     /// Whether another node has confirmed that this one was removed, and this node has no leader.
-    var isRemoved: Bool { consensus.currentRole.leader == nil && isRemovalConfirmed.withLock { $0 } }
+    var isRemoved: Bool { !hasLeader && isRemovalConfirmed.withLock { $0 } }
 
     /// Asks the other nodes whether this one is still a member, if it has no leader.
     func checkMembership() {
         // A leader only sends to members.
-        guard consensus.currentRole.leader == nil else { return isRemovalConfirmed.withLock { $0 = false } }
+        guard !hasLeader else { return isRemovalConfirmed.withLock { $0 = false } }
         guard !isRemoved else { return }
         for peer in peers.reachable {
             Task {
                 guard let bytes = try? await peers.request(MembershipCheck.request, of: peer, timeout: Self.checkTimeout),
                     let answer = MembershipCheck(decoding: bytes),
                     let own = try? await consensus.loop.submit({ [self] in consensus.membership(of: memberID(identity)) }).get(),
-                    own.isRemoved(by: answer), consensus.currentRole.leader == nil
+                    own.isRemoved(by: answer), !hasLeader
                 else { return }
                 noteRemoval()
             }
@@ -71,6 +71,8 @@ extension AlertAnswer {
     init(removed name: String) {
         self.init(
             code: Self.memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
-            hint: "Stop kingbus-node there. To add it again, start it with an empty data directory and --join.")
+            hint:
+                "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join instead of --initial-cluster."
+        )
     }
 }

@@ -294,7 +294,7 @@ final class Node: AdminBackend, Sendable {
     /// for a leader.
     private func sendReplicasOn() {
         let now = NIODeadline.now()
-        let hasLeader = consensus.currentRole.leader != nil
+        let (hasLeader, isRemoved) = (hasLeader, isRemoved)
         let silence = leaderSeen.withLock { seen in
             if hasLeader { seen = now }
             return now - seen
@@ -302,7 +302,7 @@ final class Node: AdminBackend, Sendable {
         let patience = max(Self.leaderlessPatience, .nanoseconds(3 * configuration.electionTimeoutNanoseconds))
         let isCutOff = silence >= patience || isRemoved
         mysql.setCutOff(isCutOff)
-        if isCutOff { mysql.registry.closeWaitingDumps(after: patience) }
+        if isCutOff { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : patience) }
     }
 
     /// Copies the upstream from the options to the log until the first event of an upstream is committed. Also creates the first user, if there is

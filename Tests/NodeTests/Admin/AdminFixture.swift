@@ -46,6 +46,7 @@ final class AdminFixture: AdminBackend {
     // MARK: - AdminBackend
 
     func forward(_ change: ForwardedChange) throws(AdminError) -> AdminAnswer? { try leader.withLock { $0 }.answer(change) }
+    var hasLeader: Bool { true }
     func reasonNotReady() -> String? { obstacle.withLock { $0 } }
 
     func writeMetrics(_ metrics: inout MetricsWriter) {

@@ -36,10 +36,12 @@ extension Node {
         }
     }
 
+    var hasLeader: Bool { consensus.currentRole.leader != nil }
+
     func reasonNotReady() -> String? {
         let state = committed.snapshot.state
         if isRemoved { return "this node is not a member of the cluster: it was removed" }
-        guard consensus.currentRole.leader != nil else {
+        guard hasLeader else {
             let isMember = state.membership.members.contains { memberID($0) == memberID(identity) }
             return isMember
                 ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
