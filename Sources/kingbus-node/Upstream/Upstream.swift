@@ -395,7 +395,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         }
         // The dump of a leader that stood still ends in this way as soon as the next leader connects. That is not a fault.
         guard failure.code == UpstreamFailure.sameUUIDCode else { return report(true) }
-        consensus.confirmLeadership(term: consensus.raft.term, completion: report)
+        confirmLeadership(consensus.raft.term, report)
     }
 
     /// Bars a server: Kingbus does not pull from it until a person allows it, even if it looks healthy again.

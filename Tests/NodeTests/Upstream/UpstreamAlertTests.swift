@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 import NIOEmbedded
 import NIOPosix
+import Synchronization
 import Testing
 
 @testable import kingbus_node
@@ -92,6 +93,21 @@ import Testing
 }
 
 extension UpstreamTests {
+    @Test(arguments: [true, false]) func `only a leader warns of another replica with the cluster's UUID`(leads: Bool) async throws {
+        let fixture = try LogFixture()
+        let lines = Mutex<[String]>([])
+        let upstream = try makeUpstream(
+            fixture, MultiThreadedEventLoopGroup.singleton.next(), confirm: { _, completion in completion(leads) },
+            onLog: { line in lines.withLock { $0.append(line) } })
+        var settings = UpstreamSettings()
+        settings.urls = ["mysql://r@127.0.0.1:1"]
+        upstream.settingsChanged(settings)
+        try await upstream.loop.submit { upstream.failed(0, .refused(UpstreamFailure.sameUUIDCode, "another replica", hint: "")) }.get()
+        #expect(lines.withLock { $0.contains("another replica") } == leads)
+        upstream.stop()
+        try await upstream.loop.submit {}.get()
+    }
+
     @Test(.timeLimit(.minutes(5))) func `an upstream whose stored address cannot be used is reported`() async throws {
         let fixture = try LogFixture()
         let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next())

@@ -50,12 +50,12 @@ import Testing
     /// - Parameter lookInterval: between looks at candidates; each is watched after five of them.
     func makeUpstream(
         _ fixture: LogFixture, _ loop: any EventLoop, lookInterval: TimeAmount = .seconds(5),
-        confirm: @escaping Upstream.Confirm = { _, completion in completion(true) }
+        confirm: @escaping Upstream.Confirm = { _, completion in completion(true) }, onLog: @escaping @Sendable (String) -> Void = { _ in }
     ) throws -> Upstream {
         let core = try Raft(
             log: fixture.log, committedState: fixture.state, lastIndex: fixture.state.index, termRuns: [TermRun(firstIndex: 1, term: 1)],
             hardState: StoredHardState(term: 1, vote: 1), options: Options())
-        let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
+        let logger = Logger(label: "test", factory: { _ in LineKeeper(keep: onLog) })
         let consensus = Consensus(
             loop: loop, log: fixture.log, state: fixture.state, committedState: fixture.state, raft: core,
             committed: fixture.committed, logger: logger)
