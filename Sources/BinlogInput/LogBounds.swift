@@ -53,7 +53,7 @@ package struct LogBounds {
             if awaited > bounds.visible, !showsRest {
                 bounds.omission =
                     "\(directory): the events after entry \(bounds.visible) are left out, because they are not marked as committed; "
-                    + "the node marks or removes them when it runs and has a leader"
+                    + "for that, their node must run and have a leader, and a backup must be made again"
             }
             return (log, bounds)
         }

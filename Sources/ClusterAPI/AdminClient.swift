@@ -117,19 +117,19 @@ package struct AdminClient: Sendable {
 
     /// Asks the nodes in turn. If the first one that answers knows no leader, it may be cut off or removed, so the others are asked, too.
     ///
-    /// - Parameter hasLeader: whether an answer is from a node that knows a leader.
-    /// - Returns: the first answer if no node knows a leader.
+    /// - Parameter isCurrent: whether an answer is good enough.
+    /// - Returns: the first answer if none is.
     package func get(
-        _ path: String, hasLeader: @escaping @Sendable (Answer) -> Bool = \.hasLeader
+        _ path: String, isCurrent: @escaping @Sendable (Answer) -> Bool = \.hasLeader
     ) async throws(ClusterError) -> Answer {
         let first = try await send(.GET, path)
-        guard !hasLeader(first) else { return first }
+        guard !isCurrent(first) else { return first }
         return await withTaskGroup(of: Answer?.self) { group in
             for endpoint in endpoints where endpoint != first.endpoint {
                 group.addTask { try? await get(path, from: endpoint, within: Self.betterAnswerTime) }
             }
             defer { group.cancelAll() }
-            for await case let answer? in group where hasLeader(answer) { return answer }
+            for await case let answer? in group where isCurrent(answer) { return answer }
             return first
         }
     }

@@ -129,11 +129,12 @@ struct MembersCommand: AsyncParsableCommand {
             let hasReplicas = status.replicas.contains { $0.node == name }
             var change = "Removes the \(member.role) \(name) from the cluster of \(members.count)"
             if !member.reachable { change += "; it is not reachable now" }
-            if hasReplicas { change += "; its replicas get no new transactions until you stop kingbus-node there" }
+            if hasReplicas { change += "; its replicas must connect to another node" }
             guard try confirmation.allows(change, connection.output) else { return .success }
             let answer = try await remove(client)
             try print(answer) {
-                "member \(name) removed" + (hasReplicas ? "; stop kingbus-node there, so that its replicas connect to another node" : "")
+                "member \(name) removed"
+                    + (hasReplicas ? "; stop kingbus-node there, and check that its replicas connect to another node" : "")
                     + "\n"
             }
             return .success

@@ -19,7 +19,8 @@ struct SegmentsCommand: RepeatedCommand {
     @OptionGroup var repetition: Repetition
 
     func look(_ client: AdminClient) async throws(ClusterError) -> Look {
-        let answer = try await client.get("/v1/segments")
+        // The files are the node's own, so it needs no leader.
+        let answer = try await client.get("/v1/segments") { _ in true }
         guard connection.output == .table else { return Look(answer: answer) { "" } }
         let status = try await client.get("/v1/status", from: answer.endpoint).decoded(StatusAnswer.self)
         return Look(answer: answer) { () throws(ClusterError) in

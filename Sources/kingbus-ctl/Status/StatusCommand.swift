@@ -61,10 +61,13 @@ extension StatusAnswer {
 
     var hasLeader: Bool { !(leader ?? "").isEmpty }
 
+    /// The alert of a node that was removed from its cluster; nil for a member.
+    var removal: AlertAnswer? { alerts.first { $0.code == AlertAnswer.memberRemoved } }
+
     /// Everything that needs attention, worst first; empty if the cluster is healthy.
     var complaints: [String] {
         // A removed node does not know the state of the cluster.
-        if let alert = alerts.first(where: { $0.code == AlertAnswer.memberRemoved }) { return [alert.message.withHint(alert.hint)] }
+        if let removal { return [removal.message.withHint(removal.hint)] }
         var complaints: [String] = []
         if !hasLeader { complaints.append("there is no leader") }
         for member in members where !member.reachable { complaints.append("member \(member.name) is not reachable") }

@@ -49,22 +49,22 @@ struct ClusterVerification {
         return agreement
     }
 
-    /// The cluster as one node sees it, and that node's address. A node with a leader is preferred, because others may not know the members.
+    /// The cluster as one node sees it, and that node's address. A removed node is the last choice, because it does not know the members.
     private func anyStatus() async throws(ClusterError) -> (StatusAnswer, String) {
         var failures: [ClusterError] = []
-        var leaderless: (StatusAnswer, String)?
+        var removed: (StatusAnswer, String)?
         for endpoint in endpoints {
             do throws(ClusterError) {
                 let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
-                if status.hasLeader { return (status, endpoint) }
-                leaderless = leaderless ?? (status, endpoint)
+                if status.removal == nil { return (status, endpoint) }
+                removed = removed ?? (status, endpoint)
             } catch {
-                guard error.code == .unreachable || leaderless != nil else { throw error }
+                guard error.code == .unreachable || removed != nil else { throw error }
                 failures.append(error)
             }
         }
-        guard let leaderless else { throw AdminClient.noAnswer(failures) }
-        return leaderless
+        guard let removed else { throw AdminClient.noAnswer(failures) }
+        return removed
     }
 
     /// Finds the address at which a member answers, and what it has applied.
