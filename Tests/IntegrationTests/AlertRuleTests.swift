@@ -63,6 +63,8 @@ extension IntegrationTests {
                 let second = await Scrape(of: servers.cluster.nodes)
                 return try await Promtool.alerts(after: [.repeated(first, second, minutes: 120)])["KingbusBehindPrimary"] != nil
             }
+            // This is the length of the fault, not a wait for a result: the rule calls a commit slow if it takes more than half a second.
+            try await Task.sleep(for: .milliseconds(600))
             for node in followers { try servers.disk.end(node.name) }
             let executed = try await servers.primary.executedGTIDSet()
             for node in servers.cluster.nodes { try await node.waitToReport("the commit") { $0.executedGTIDSet == executed } }
