@@ -61,11 +61,12 @@ final class FailoverServers: Sendable {
     }
 
     /// - Parameters:
+    ///   - release: of all servers; 8.0 or newer.
     ///   - options: more options for each server.
     ///   - lastStep: the leader ends its process as soon as it has committed this step.
     ///   - isRegistered: whether the servers are registered with the cluster. If not, db1 is its upstream, and the others are replicas.
     static func start(
-        count: Int = 2, options: [String] = [], lastStep: String? = nil, isRegistered: Bool = true
+        count: Int = 2, release: MySQLRelease = .default, options: [String] = [], lastStep: String? = nil, isRegistered: Bool = true
     ) async throws -> FailoverServers {
         let options =
             [
@@ -73,7 +74,9 @@ final class FailoverServers: Sendable {
                 "--binlog-row-metadata=FULL",
             ] + options
         let servers = try await withThrowingTaskGroup(of: (String, MySQLServer).self) { group in
-            for number in 1...count { group.addTask { ("db\(number)", try await MySQLServer.start("db\(number)", options: options)) } }
+            for name in (1...count).map({ "db\($0)" }) {
+                group.addTask { (name, try await MySQLServer.start(name, release: release, options: options)) }
+            }
             return try await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
         let started = try FailoverServers(servers, lastStep)

@@ -34,18 +34,18 @@ extension MySQLServer {
         let all =
             [
                 "SOURCE_HOST = '\(host)'", "SOURCE_PORT = \(source)", "SOURCE_USER = '\(account.name)'",
-                "SOURCE_PASSWORD = '\(account.password)'", "SOURCE_AUTO_POSITION = 1", "GET_SOURCE_PUBLIC_KEY = 1",
-                "SOURCE_CONNECT_RETRY = 1", "SOURCE_RETRY_COUNT = \(retries)",
-            ] + settings
-        try await execute(
-            """
+                "SOURCE_PASSWORD = '\(account.password)'", "SOURCE_AUTO_POSITION = 1", "SOURCE_CONNECT_RETRY = 1",
+                "SOURCE_RETRY_COUNT = \(retries)",
+            ] + (release >= .v80 ? ["GET_SOURCE_PUBLIC_KEY = 1"] : []) + settings
+        let sql = """
             CHANGE REPLICATION SOURCE TO \(all.joined(separator: ", ")) FOR CHANNEL '\(channel)';
             \(starts ? "START REPLICA FOR CHANNEL '\(channel)'" : "")
-            """)
+            """
+        try await execute(release.spelling(of: sql))
     }
 
     /// Begins to replicate from the first of several nodes. If the replica loses its node, and three attempts to connect again, a second apart, have
-    /// failed, it changes to another node by itself.
+    /// failed, it changes to another node by itself. MySQL 5.7 cannot do that.
     ///
     /// All nodes have the same weight. Otherwise a replica would leave its node, even in the middle of a transaction, when a node with a higher
     /// weight is available again.
@@ -97,7 +97,7 @@ extension MySQLServer {
 
     /// The values of `SHOW REPLICA STATUS`, for messages.
     func replicaStatus() async throws -> String {
-        try await query("SHOW REPLICA STATUS").map { $0.joined(separator: " ") }.joined(separator: "\n")
+        try await query(release.spelling(of: "SHOW REPLICA STATUS")).map { $0.joined(separator: " ") }.joined(separator: "\n")
     }
 
     /// `CHECKSUM TABLE` of every table of some databases, by `database.table`.

@@ -28,7 +28,7 @@ extension MySQLServer {
     @discardableResult
     func query(contentsOf path: String, within deadline: Duration = .seconds(120)) async throws -> [[String]] {
         let (executable, arguments) = NetworkNamespace.command(
-            try await RealServers.program("mysql"),
+            try await RealServers.program("mysql", of: release),
             ["--batch", "--skip-column-names", "--binary-mode", "--ssl-mode=DISABLED"] + clientOptions, in: space)
         let result = try await Command.succeed(executable, arguments, environment: ["MYSQL_PWD": nil], input: path, within: deadline)
         return result.text.split(separator: "\n").map { line in

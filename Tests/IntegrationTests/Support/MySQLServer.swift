@@ -11,10 +11,17 @@ final class MySQLServer: Sendable {
     let name: String
     let port: Int
     let folder: TemporaryFolder
-    let options: [String]
+    let release: MySQLRelease
     /// Where it runs, if it has a network of its own.
     let space: NetworkNamespace?
     private let process: Mutex<ChildProcess?>
+    private let startOptions: Mutex<[String]>
+
+    /// The options of mysqld for its next start. A change does not affect a server that runs, like a change of its my.cnf.
+    var options: [String] {
+        get { startOptions.withLock { $0 } }
+        set { startOptions.withLock { $0 = newValue } }
+    }
 
     /// Also its port: no two servers share it.
     var serverID: Int { port }
@@ -24,15 +31,18 @@ final class MySQLServer: Sendable {
     /// - Parameters:
     ///   - options: for mysqld, for example `--binlog-transaction-compression=ON` or `--disable-log-bin`.
     ///   - space: the network to run in.
-    static func start(_ name: String, options: [String] = [], in space: NetworkNamespace? = nil) async throws -> MySQLServer {
-        let server = try MySQLServer(name, options, space)
+    static func start(
+        _ name: String, release: MySQLRelease = .default, options: [String] = [], in space: NetworkNamespace? = nil
+    ) async throws -> MySQLServer {
+        let server = try MySQLServer(name, release, options, space)
         try await server.start()
         return server
     }
 
-    private init(_ name: String, _ options: [String], _ space: NetworkNamespace?) throws {
+    private init(_ name: String, _ release: MySQLRelease, _ options: [String], _ space: NetworkNamespace?) throws {
         self.name = name
-        self.options = options
+        self.release = release
+        startOptions = Mutex(options)
         self.space = space
         port = FreePort.next()
         folder = try TemporaryFolder(name)
@@ -49,7 +59,8 @@ final class MySQLServer: Sendable {
     /// After a kill -9, MySQL sometimes runs for minutes and never listens. This ends such a start, prints its log, and tries once more.
     func start() async throws {
         let (executable, arguments) = NetworkNamespace.command(
-            try await RealServers.program("server"), [folder.path, "--port=\(port)", "--server-id=\(serverID)"] + options, in: space)
+            try await RealServers.program("server", of: release), [folder.path, "--port=\(port)", "--server-id=\(serverID)"] + options,
+            in: space)
         for triesLeft in [1, 0] {
             let child = try ChildProcess(executable, arguments, standardError: folder.file("error.log"))
             process.withLock { $0 = child }
@@ -69,6 +80,13 @@ final class MySQLServer: Sendable {
             }
             return
         }
+    }
+
+    /// Shuts it down normally if it runs, and starts it with these options instead of its former ones.
+    func restart(options: [String]) async throws {
+        try await stop()
+        self.options = options
+        try await start()
     }
 
     /// Shuts it down normally, with SIGTERM.

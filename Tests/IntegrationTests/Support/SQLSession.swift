@@ -5,8 +5,10 @@ import Glibc
 struct SQLSession: ~Copyable {
     /// CLIENT_ LONG_PASSWORD, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION, MULTI_STATEMENTS, MULTI_RESULTS and PLUGIN_AUTH.
     private static let capabilities: UInt32 = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x1_0000 | 0x2_0000 | 0x8_0000
-    /// utf8mb4_0900_ai_ci
-    private static let collation: UInt8 = 255
+    /// utf8mb4_0900_ai_ci, and utf8mb4_general_ci for MySQL 5.7, which would take its default for a number that it does not know.
+    private static let collations: (new: UInt8, old: UInt8) = (255, 45)
+    /// The first byte of a request to log in with another plugin.
+    private static let pluginSwitch: UInt8 = 0xfe
     /// SERVER_MORE_RESULTS_EXISTS
     private static let moreResults: UInt8 = 8
     /// Bytes of a packet that the next one continues.
@@ -47,12 +49,18 @@ struct SQLSession: ~Copyable {
         guard address.with({ connect(descriptor, $0, $1) }) == 0 else {
             throw CommandFailed(description: "no server listens on port \(port)")
         }
-        _ = try nextPacket()
+        // The greeting has the server's version after one byte.
+        let collation = try nextPacket().dropFirst().starts(with: "5.".utf8) ? Self.collations.old : Self.collations.new
         var response = withUnsafeBytes(of: Self.capabilities.littleEndian) { [UInt8]($0) }
-        response += [0, 0, 0, 0x40, Self.collation] + [UInt8](repeating: 0, count: 23)
+        response += [0, 0, 0, 0x40, collation] + [UInt8](repeating: 0, count: 23)
         response += Array("\(user)\0\0caching_sha2_password\0".utf8)
         try send(response, sequence: 1)
-        guard try nextPacket()[0] == 0 else { throw CommandFailed(description: "\(user) needs a password on port \(port)") }
+        var answer = try nextPacket()
+        if answer[0] == Self.pluginSwitch {
+            try send([], sequence: 3)
+            answer = try nextPacket()
+        }
+        guard answer[0] == 0 else { throw CommandFailed(description: "\(user) needs a password on port \(port)") }
     }
 
     private mutating func query(_ sql: String) throws -> [[String]] {

@@ -1,0 +1,45 @@
+import Foundation
+
+/// A release series of MySQL that the tests can run. The raw value is its name in `scripts/mysql-server` and in `KINGBUS_MYSQL`.
+///
+///     let primary = try await MySQLServer.start("primary", release: .v80)
+enum MySQLRelease: String, CaseIterable, Comparable, Sendable, CustomStringConvertible {
+    case v57 = "5.7"
+    case v80 = "8.0"
+    case v84 = "8.4"
+    case newest = "9.7"
+
+    /// The release of all servers and stock programs for which a test does not name one.
+    static let `default`: MySQLRelease = {
+        guard let name = ProcessInfo.processInfo.environment["KINGBUS_MYSQL"], !name.isEmpty else { return .newest }
+        guard let release = MySQLRelease(rawValue: name) else { fatalError("KINGBUS_MYSQL is \(name), and must be one of \(allCases)") }
+        return release
+    }()
+
+    static func < (left: MySQLRelease, right: MySQLRelease) -> Bool {
+        left.rawValue.compare(right.rawValue, options: .numeric) == .orderedAscending
+    }
+
+    var description: String { rawValue }
+
+    /// Whether its servers can run here. This installs the release if necessary; without micromamba, only the newest one can be installed.
+    ///
+    /// - Throws: `CommandFailed` if the installation fails for another reason.
+    var isAvailable: Bool {
+        get async throws { try await RealServers.home(of: self) != nil }
+    }
+
+    /// Statements about replication, or the name of a variable or plugin of a semi-synchronous primary, in the words of this release.
+    ///
+    /// - Parameter text: in the words of the newest release. They are replaced everywhere, also in values.
+    func spelling(of text: String) -> String {
+        var words: [(new: String, old: String)] = []
+        if self < .v84 { words += [("SHOW BINARY LOG STATUS", "SHOW MASTER STATUS"), ("RESET BINARY LOGS AND GTIDS", "RESET MASTER")] }
+        if self < .v80 {
+            words += [
+                ("REPLICATION SOURCE", "MASTER"), ("SOURCE_", "MASTER_"), (" REPLICA ", " SLAVE "), ("sync_source", "sync_master"),
+            ]
+        }
+        return words.reduce(text) { $0.replacing($1.new, with: $1.old) }
+    }
+}
