@@ -158,10 +158,11 @@ package struct EventReader: ~Copyable {
     /// Checks the checksum of a whole event.
     private func checkWhole(_ header: EventHeader, _ event: RawSpan, at offset: UInt64) throws(ToolError) {
         do throws(CodecError) {
-            // A FORMAT_DESCRIPTION has a checksum if it names a checksum algorithm, even if that is NONE.
-            let hasChecksum =
-                header.type == .formatDescription ? try FormatDescriptionEvent(decoding: event).checksum != nil : checksum == .crc32
-            if hasChecksum { try verifyChecksum(event: event) }
+            if header.type == .formatDescription {
+                try FormatDescriptionEvent.verify(event)
+            } else if checksum == .crc32 {
+                try verifyChecksum(event: event)
+            }
         } catch {
             throw damage(
                 error.code == .checksumMismatch ? "\(error.reason): a \(header.type) event was changed after it was written" : error.reason,

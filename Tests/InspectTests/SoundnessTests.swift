@@ -51,6 +51,21 @@ import ToolArguments
         #expect(try Inspected([directory.path], InspectOptions(verify: true)).error == nil)
     }
 
+    @Test("--verify accepts the outdated CRC32 that a server sends in the first event of a file without checksums")
+    func outdatedFormatChecksum() throws {
+        let folder = try TemporaryFolder()
+        var file = ScriptedFile()
+        let formatEnd = file.bytes.count
+        file.query("DROP TABLE t")
+        var bytes = file.bytes
+        bytes[formatEnd - 1] ^= 1
+        #expect(try Inspected([try folder.write(bytes, "relay.000002")], InspectOptions(verify: true)).error == nil)
+        // In this file, the byte that names the algorithm is damaged.
+        bytes = BinlogMagic.plain + EventEnvelope(serverID: 1, checksum: .crc32).format("9.7.4", checksum: ChecksumAlgorithm.crc32)
+        bytes[bytes.count - 5] = ChecksumAlgorithm.none.rawValue
+        #expect(try Inspected([try folder.write(bytes, "relay.000003")], InspectOptions(verify: true)).error?.code == .damaged)
+    }
+
     @Test("--verify finds what keeps a node from starting, also after the last committed entry")
     func durableEnd() throws {
         let directory = try SampleDirectory()

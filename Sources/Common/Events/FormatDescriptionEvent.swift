@@ -75,6 +75,23 @@ public struct FormatDescriptionEvent: Hashable, Sendable {
         checksum = algorithm
     }
 
+    /// Checks the CRC32 of a whole event, if the event says that its file has checksums.
+    ///
+    /// A server changes this event when it sends it, and computes the CRC32 again only if the file has checksums (`send_format_description_event`
+    /// in sql/rpl_binlog_sender.cc). So in a dump, a relay log or a copy of a file without checksums, a wrong one is not damage.
+    ///
+    /// - Throws: `checksumMismatch`, and the errors of ``init(decoding:)``.
+    package static func verify(_ event: RawSpan) throws(CodecError) {
+        guard let checksum = try FormatDescriptionEvent(decoding: event).checksum else { return }
+        if checksum == .none {
+            // The byte that names the algorithm may be the damaged one.
+            var original = event.array
+            original[original.count - ChecksumAlgorithm.crc32.byteCount - 1] = ChecksumAlgorithm.crc32.rawValue
+            guard (try? verifyChecksum(event: original.span.bytes)) != nil else { return }
+        }
+        try verifyChecksum(event: event)
+    }
+
     /// Bytes of the fixed part of the body of `type` events; nil if the server did not know the type.
     public func postHeaderLength(of type: EventType) -> UInt8? {
         let index = Int(type.rawValue) - 1

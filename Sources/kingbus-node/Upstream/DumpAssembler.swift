@@ -275,8 +275,7 @@ struct DumpAssembler {
 
     private func check(_ header: EventHeader, _ event: RawSpan) throws {
         do {
-            if header.type == .formatDescription, try FormatDescriptionEvent(decoding: event).checksum == nil { return }
-            try verifyChecksum(event: event)
+            if header.type == .formatDescription { try FormatDescriptionEvent.verify(event) } else { try verifyChecksum(event: event) }
         } catch {
             guard error.code == .checksumMismatch else { throw error }
             throw UpstreamFailure.blocked(

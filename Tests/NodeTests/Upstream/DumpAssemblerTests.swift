@@ -55,6 +55,26 @@ import TestSupport
         #expect(assembler.lastTransaction?.gtid == SourceFile.gtid(1))
     }
 
+    /// A server changes the event for a reader that resumes, and computes its CRC32 again only if the file has checksums.
+    @Test(arguments: [ChecksumAlgorithm.none, .crc32])
+    func `a FORMAT_DESCRIPTION with an outdated CRC32 is damaged only in a file with checksums`(checksum: ChecksumAlgorithm) throws {
+        var file = SourceFile("b.000001")
+        file.checksum = checksum
+        var format = file.format().bytes
+        format[format.count - 1] ^= 1
+        let events = [SourceStream.artificialRotate("b.000001", checksum: checksum), format] + file.transaction(1).map(\.bytes)
+        var start = fixture.assemblerStart()
+        start.checksum = checksum
+        var assembler = DumpAssembler(start)
+        if checksum == .crc32 {
+            let failure = #expect(throws: UpstreamFailure.self) { try store(&assembler, SourceStream.packets(events)) }
+            #expect(failure?.code == "checksum")
+        } else {
+            try store(&assembler, SourceStream.packets(events))
+            #expect(fixture.state.executed == SourceFile.set("1"))
+        }
+    }
+
     @Test(arguments: [1, 3, 7, 100, 4096]) func `it does not matter how the bytes are cut into reads`(step: Int) throws {
         var file = SourceFile("b.000001")
         let events = prelude(&file) + file.transaction(1) + file.transaction(2, rowBytes: [300, 5000])
