@@ -93,7 +93,7 @@ struct AdminServer: Service {
         }
         let plain = HTTPServerBuilder.http1(
             configuration: .init(
-                additionalChannelHandlers: [LargeHeadHandler()], idleTimeout: AdminLimits.idleTimeout,
+                additionalChannelHandlers: [HTTP1Conventions.Installer(), LargeHeadHandler()], idleTimeout: AdminLimits.idleTimeout,
                 httpDecoderConfiguration: .init(
                     maxHeaderFieldSize: AdminLimits.maxHeadBytes, maxHeaderListSize: AdminLimits.maxHeadBytes,
                     maxHeaderFieldCount: AdminLimits.maxHeaders)))

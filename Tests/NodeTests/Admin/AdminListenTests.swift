@@ -3,6 +3,7 @@ import Hummingbird
 import HummingbirdTesting
 import Logging
 import NIOCore
+import NIOPosix
 import NIOSSL
 import Testing
 
@@ -23,6 +24,32 @@ import Testing
                 if status == 403 { #expect(response.body.map { String(buffer: $0).contains("foreign_host") } == true) }
             }
             try await raw.shutdown()
+        }
+    }
+
+    @Test(arguments: ["HTTP/1.0\r\n", "HTTP/1.1\r\nHost: localhost\r\nConnection: Close\r\n"])
+    func `a request that does not keep its connection is answered, and the connection ends`(rest: String) async throws {
+        try await AdminFixture().server().whileRunning { bound in
+            let answer = try await NIOThreadPool.singleton.runIfActive {
+                let connection = try BlockingConnection(port: bound.port)
+                connection.send(Array("GET /healthz \(rest)\r\n".utf8))
+                return connection.receive()
+            }
+            #expect(answer.map { String(decoding: $0, as: UTF8.self).hasSuffix("ok\n") } == true)
+        }
+    }
+
+    @Test func `a client that waits before it sends its body is asked to continue`() async throws {
+        try await AdminFixture().server().whileRunning { bound in
+            let answers = try await NIOThreadPool.singleton.runIfActive {
+                let connection = try BlockingConnection(port: bound.port)
+                let headers = "Host: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\nExpect: 100-continue\r\n"
+                connection.send(Array("POST /v1/users HTTP/1.1\r\n\(headers)\r\n".utf8))
+                let interim = connection.receive { $0.suffix(4).elementsEqual("\r\n\r\n".utf8) }
+                connection.send(Array("{}".utf8))
+                return [interim, connection.receive { $0.count >= 12 }].map { String(decoding: $0?.prefix(12) ?? [], as: UTF8.self) }
+            }
+            #expect(answers == ["HTTP/1.1 100", "HTTP/1.1 400"])
         }
     }
 

@@ -42,12 +42,20 @@ final class BlockingConnection {
     /// - Returns: everything that was received; nil if the server did not close the connection.
     func finish() -> [UInt8]? {
         shutdown(descriptor, Int32(SHUT_WR))
+        return receive()
+    }
+
+    /// Reads until the server closes the connection, or until the received bytes are enough.
+    ///
+    /// - Returns: everything that was received; nil if neither has happened.
+    func receive(until isEnough: ([UInt8]) -> Bool = { _ in false }) -> [UInt8]? {
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 16 << 10)
         while true {
             let count = buffer.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress, $0.count, 0) }
             if count > 0 {
                 answer += buffer[..<count]
+                if isEnough(answer) { return answer }
             } else if count < 0, errno == EAGAIN {
                 return nil
             } else {
