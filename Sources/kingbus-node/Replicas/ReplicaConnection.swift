@@ -173,12 +173,21 @@ final class ReplicaConnection: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if phase == .login, ConnectionReason.tlsName(of: error) == "CERTIFICATE_VERIFY_FAILED" {
-            let reason = "the client's certificate is not signed by an authority in --mysql-tls-ca, has expired, or is not valid yet"
+        if phase == .login, let reason = Self.tlsRefusals[ConnectionReason.tlsName(of: error)] {
             noteRefusedLogin(ErrorPacket(.accessDenied, reason))
         }
         close(context)
     }
+
+    /// Why TLS with a client fails, by the name of the error. Clients show little more than that it has failed.
+    private static let tlsRefusals = [
+        "CERTIFICATE_VERIFY_FAILED":
+            "the client's certificate is not signed by an authority in --mysql-tls-ca, has expired, or is not valid yet",
+        "UNSUPPORTED_PROTOCOL": "the client has no TLS 1.2 or newer, like some builds of MySQL 5.7; \(withoutTLS)",
+        "NO_SHARED_CIPHER": "the client offers no TLS cipher that the node accepts; \(withoutTLS)",
+    ]
+    private static let withoutTLS =
+        "use a newer client, or --ssl-mode=disabled (at a replica: MASTER_SSL=0) if the node does not require TLS"
 
     func close(_ context: ChannelHandlerContext) {
         guard phase != .closed else { return }

@@ -371,6 +371,25 @@ import Testing
         other.close()
     }
 
+    @Test func `a client that has only TLS 1.1 is listed as refused, with the option that lets it in`() throws {
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        configuration.certificateVerification = .none
+        configuration.minimumTLSVersion = .tlsv1
+        configuration.maximumTLSVersion = .tlsv11
+        let tls = EmbeddedChannel(
+            handler: try NIOSSLClientHandler(context: NIOSSLContext(configuration: configuration), serverHostname: nil))
+        tls.connect(to: try SocketAddress(ipAddress: "10.0.0.1", port: 1), promise: nil)
+        tls.embeddedEventLoop.run()
+        let client = try PortClient(service)
+        var request = PacketWriter(sequence: 1)
+        request.append(PortClient.tlsRequest)
+        client.send(request.bytes)
+        client.send(Array(try #require(try tls.readOutbound(as: ByteBuffer.self)).readableBytesView))
+        #expect(service.refusals.all().map { $0.reason.contains("--ssl-mode=disabled") } == [true])
+        tls.close(promise: nil)
+        tls.embeddedEventLoop.advanceTime(by: .seconds(10))
+    }
+
     @Test(arguments: [false, true]) func `TLS begins with bytes that came after the request`(inOneRead: Bool) throws {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.certificateVerification = .none
