@@ -64,6 +64,17 @@ import ToolArguments
             claim: claim ?? accept)
     }
 
+    @Test func `encrypted logs are named as the reason, and nothing is cut`() async throws {
+        let server = try Server()
+        let encrypted = [0xfd] + server.binlog.dropFirst()
+        for name in ["binlog.000002", "relay.000001"] { _ = try server.folder.write(encrypted, name) }
+        let error = await #expect(throws: ToolError.self) { try await Self.trim(server, log: "1-6") }
+        let message = "\(try #require(error))"
+        #expect(message.contains("binlog_encryption=ON") && message.contains("cannot be cut"))
+        #expect(!message.contains("relay") && !message.contains("mysqlbinlog"))
+        #expect(try server.current == encrypted)
+    }
+
     @Test func `what the cluster lacks is cut, and kept in a file that tools can read`() async throws {
         let server = try Server()
         let result = try await Self.trim(server, log: "1-6")

@@ -24,7 +24,22 @@ struct BinlogScan: ~Copyable {
     /// Complete once ``next()`` was called.
     private(set) var head = Head()
 
-    init(_ path: String) throws(ToolError) { reader = try EventReader(try ByteInput(path: path)) }
+    /// - Throws: ``ToolError`` if the file cannot be read, or is encrypted.
+    init(_ path: String) throws(ToolError) {
+        var input = try ByteInput(path: path)
+        let count = try input.fill(atLeast: BinlogMagic.byteCount)
+        do throws(CodecError) { try BinlogMagic.check(input.bytes(count)) } catch {
+            // The file may be the relay log: the event that shows it is encrypted, too. So the message names only its folder.
+            guard error.code != .unsupported else {
+                throw ToolError(
+                    .failure, file: String(path[..<(path.lastIndex(of: "/") ?? path.endIndex)]),
+                    "the server's logs are encrypted (binlog_encryption=ON), and encrypted files cannot be cut",
+                    hint: "start the server as it is; kingbus-ctl servers list then shows what happens to the transactions that only it has"
+                )
+            }
+        }
+        reader = try EventReader(input)
+    }
 
     /// The next transaction, and the offset of its first event; nil at the end.
     ///

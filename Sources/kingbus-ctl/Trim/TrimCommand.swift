@@ -17,7 +17,7 @@ struct TrimCommand: CtlCommand {
             kingbus-cut-….binlog in the data directory. MySQL then rolls them back, and the server can replicate at once.
 
             Nothing is changed if the server was shut down in good order, is still the primary, has accepted clients since it was replaced, or \
-            if the cluster does not answer. The server can start in any case.
+            if the cluster does not answer. The server can start in any case. A binary log that is encrypted (binlog_encryption=ON) cannot be cut.
 
             EXIT CODES
               0 the transactions were cut, or nothing had to be; 1 the server's files cannot be used
