@@ -31,9 +31,16 @@ import Testing
         let mistake = #expect(throws: (any Error).self) { try UsersCommand.Passwd.parse(["repl", "--keep-old", "xx"]) }
         #expect(mistake.map { UsersCommand.Passwd.message(for: $0) }?.contains("write a time like 90s, 12h or 1d") == true)
         try Data("s3cret\n".utf8).write(to: URL(filePath: path))
-        #expect(try command.newPassword.read(for: "repl") == "s3cret")
+        var warnings: [String] = []
+        #expect(try command.newPassword.read(for: "repl") { warnings.append($0) } == "s3cret")
+        // MySQL counts bytes: each of these letters has two.
+        for (letters, warningCount) in [(16, 0), (17, 1)] {
+            try Data(String(repeating: "\u{e9}", count: letters).utf8).write(to: URL(filePath: path))
+            #expect(try command.newPassword.read(for: "repl") { warnings.append($0) }.count == letters)
+            #expect(warnings.count == warningCount)
+        }
         try Data("s3cr\u{e9}t\n".unicodeScalars.map { UInt8($0.value) }).write(to: URL(filePath: path))
-        let error = #expect(throws: ClusterError.self) { try command.newPassword.read(for: "repl") }
+        let error = #expect(throws: ClusterError.self) { try command.newPassword.read(for: "repl") { _ in } }
         #expect(error?.message == "the password is not valid UTF-8")
         for body in [UserAddition(name: "r", password: "s3cret"), PasswordChange(name: "r", password: "s3cret")] as [any RequestParameters]
         {

@@ -81,3 +81,8 @@ extension ClusterError.Code {
         }
     }
 }
+
+extension CtlCommand {
+    /// Prints a warning on stderr, unless the log level hides it.
+    func warn(_ message: String) { LogLevel.warning.tell(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
+}

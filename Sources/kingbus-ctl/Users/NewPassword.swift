@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import MySQLClient
 import ToolArguments
 
 /// The new password of a user: from a file, or typed twice.
@@ -8,10 +9,12 @@ struct NewPassword: ParsableArguments {
     @Option(help: ArgumentHelp("A file with the password in its first line (default: ask for it).", valueName: "file"))
     var passwordFile: String?
 
-    func read(for user: String) throws(ClusterError) -> String {
+    /// - Parameter warn: gets the reason if only other clients than MySQL's replicas can use the password.
+    func read(for user: String, warn: (String) -> Void) throws(ClusterError) -> String {
         let password = if let passwordFile { try SecretFile.read(passwordFile) } else { try typed(for: user) }
         // A password that is not UTF-8 would be stored with other characters.
         guard !password.contains("\u{fffd}") else { throw ClusterError(.usage, "the password is not valid UTF-8") }
+        ReplicaPassword.objection(toByteCount: password.utf8.count).map(warn)
         return password
     }
 

@@ -47,7 +47,7 @@ struct UsersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let answer = try await client.post("/v1/users", UserAddition(name: name, password: try newPassword.read(for: name)))
+            let answer = try await client.post("/v1/users", UserAddition(name: name, password: try newPassword.read(for: name, warn: warn)))
             try print(answer) { () throws(ClusterError) in
                 let isFirst = try answer.decoded(UsersAnswer.self).users.count == 1
                 return "user \(name) added\n" + (isFirst ? "it is the only user: nobody else can log in any more\n" : "")
@@ -83,7 +83,7 @@ struct UsersCommand: AsyncParsableCommand {
         var keepOld: AgeAmount?
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let change = PasswordChange(name: name, password: try newPassword.read(for: name), keepOld: keepOld)
+            let change = PasswordChange(name: name, password: try newPassword.read(for: name, warn: warn), keepOld: keepOld)
             let answer = try await client.put("/v1/users", change)
             try print(answer) { () throws(ClusterError) in
                 let end = try answer.decoded(UsersAnswer.self).users.first { $0.name == name }?.oldPasswordUntil

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Foundation
 import Logging
+import MySQLClient
 import ToolArguments
 
 /// The node's options, checked.
@@ -130,6 +131,9 @@ struct NodeConfiguration: Sendable {
             guard !user.isEmpty, user.utf8.count <= 96 else { throw SetupError("--replica-user must have 1 to 96 bytes", exitCode: 64) }
             let file = text(command.replicaPasswordFile, "replica-password-file")
             let password = try file.map { try Passwords.read(file: $0, option: "replica-password-file") } ?? SecretBytes([])
+            if let objection = ReplicaPassword.objection(toByteCount: password.withBytes(\.count)) {
+                LineLogHandler.report("warning: --replica-password-file: \(objection)", at: .warning)
+            }
             replicaUser = (user, password)
         }
         startSet = try text(command.startGtidSet, "start-gtid-set").map { text in
