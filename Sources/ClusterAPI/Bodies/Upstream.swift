@@ -58,6 +58,9 @@ public struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
     /// Nil if it is not known.
     @Nullable public var lagBytes: UInt64?
     @Nullable public var lagSeconds: Double?
+    /// The `server_id` and `server_uuid` of the server that wrote the log's last events; nil if they are not known. Release 0.4.0 does not send them.
+    package var serverID: UInt32?
+    package var serverUUID: String?
 
     public init(
         state: UpstreamState, host: String?, port: UInt16?, reason: String?, semiSync: Bool, missingGTIDSet: String, errantGTIDSet: String,
@@ -81,6 +84,8 @@ public struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
         case errantGTIDSet = "errant_gtid_set"
         case lagBytes = "lag_bytes"
         case lagSeconds = "lag_seconds"
+        case serverID = "server_id"
+        case serverUUID = "server_uuid"
     }
 }
 

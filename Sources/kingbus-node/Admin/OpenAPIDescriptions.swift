@@ -76,6 +76,8 @@ enum OpenAPIDescriptions {
         "semi_sync": "Whether a commit that the primary reports to a client is stored on a majority of the nodes.",
         "missing_gtid_set": "Transactions that the upstream has purged and the cluster lacks.",
         "errant_gtid_set": "Transactions that the cluster has and the upstream lacks.",
+        "UpstreamStatus.server_id": "The server_id of the server that wrote the log's last events. Absent if it is not known.",
+        "UpstreamStatus.server_uuid": "The server_uuid of that server. Absent if it is not known.",
         "lag_bytes": "Bytes that were received and are not stored on a majority yet. Null if it is not known.",
         "UpstreamStatus.lag_seconds": "The age of the newest event while there are more to come, otherwise 0. Null if nothing is read.",
         "urls": "The servers to read from, as mysql://user@host:port without passwords. The first one that works is used.",

@@ -257,10 +257,12 @@ final class Node: AdminBackend, Sendable {
             upstream.setFollowers { [self] in Set(clusterView().replicas.compactMap(\.serverUUID)) }
             upstream.settingsChanged(firstSettings.upstream)
             upstream.keepStandby { [self] in
+                let view = clusterView()
+                let status = view.upstream
                 // The leader may lose the connection to a primary before it has reported that clients of the primary wait for ACKs.
-                if failover.isAwaited { return true }
-                let status = clusterView().upstream
-                return status.state == .running ? status.semiSync : nil
+                return Standby.Situation(
+                    isAwaited: failover.isAwaited ? true : status.state == .running ? status.semiSync : nil,
+                    leader: .init(status.state, alerts: view.alerts.map(\.code)))
             }
             consensus.start(tick: .nanoseconds(configuration.tickNanoseconds))
             peers.setHandlers(handlers)

@@ -49,6 +49,11 @@ struct CandidateChoice: Sendable {
     static let maxDelay = TimeAmount.seconds(5)
     /// The longest delay between attempts at a server that refuses them. Servers lock accounts after some wrong passwords, and log each refused dump.
     static let maxRefusalDelay = TimeAmount.seconds(60)
+    /// The delay between attempts at a server without a free connection. Other clients take its spare connection for moments, so it must be tried
+    /// often.
+    static let fullDelay = TimeAmount.milliseconds(250)
+    /// How often such a server is tried before the next candidate. Its connections may be those of commits that wait for Kingbus.
+    static let fullTries = 8
     /// If a server refuses to continue a dump, the status shows the reason until it has not occurred again for this long.
     static let refusalMemory = TimeAmount.minutes(3)
     /// The delay before the second check of a candidate that is not going to be used. It doubles before each further check.
@@ -96,7 +101,11 @@ struct CandidateChoice: Sendable {
         if isNews { candidate.looks = 0 }
         // Wait longer for a server that seemed usable again and then sent nothing. Otherwise it would interrupt the dump of a working server every
         // few seconds.
-        if failure.kind == .refused || (candidate.isTakenBack && progress < .served) {
+        let isFull = failure.code == UpstreamFailure.fullCode
+        // A refusal after the greeting counts as a failed login, and connection_control delays each one longer.
+        if isFull, failure.isBeforeGreeting {
+            candidate.notBefore = now + Self.fullDelay
+        } else if failure.kind == .refused || (candidate.isTakenBack && progress < .served) {
             candidate.refusals += 1
             candidate.refusedAt = now
             candidate.refusesWhileServing = progress == .served
@@ -106,17 +115,15 @@ struct CandidateChoice: Sendable {
         }
         candidates[index] = candidate
         // After one lost connection, connect to the same server again.
-        let isHeld = failure.kind == .retry && (progress == .served || progress == .begun && candidate.tries == 1)
+        let isLost = failure.kind == .retry && (progress == .served || progress == .begun && candidate.tries == 1)
+        let isHeld = isLost || isFull && failure.isBeforeGreeting && candidate.tries < Self.fullTries
         if isHeld { holdUntil = candidate.notBefore }
         held = isHeld ? index : nil
         return isNews
     }
 
-    /// Notes that Kingbus ended the connection to a candidate for a reason that is not the server's fault.
-    mutating func left(_ index: Int, at now: NIODeadline) {
-        if candidates.indices.contains(index) { candidates[index].notBefore = now }
-        (holdUntil, held) = (now + Self.firstDelay, nil)
-    }
+    /// Notes that Kingbus ended a connection for a reason that is not the server's fault. The candidate keeps its turn.
+    mutating func left(at now: NIODeadline) { (holdUntil, held) = (now + Self.firstDelay, nil) }
 
     /// Notes that a candidate sends events or heartbeats. Call this again from time to time during the dump.
     mutating func served(_ index: Int, at now: NIODeadline) {
@@ -166,7 +173,7 @@ struct CandidateChoice: Sendable {
     /// replicates from this cluster, as an old primary does after a failover, or if it still catches up with its source.
     func complaints(whileServing current: Int) -> [UpstreamFailure] {
         candidates.prefix(current + 1).compactMap(\.failure).filter {
-            $0.kind != .retry && $0.code != UpstreamFailure.followsCode && !$0.isCatchingUp
+            ($0.kind != .retry || $0.code == UpstreamFailure.fullCode) && $0.code != UpstreamFailure.followsCode && !$0.isCatchingUp
         }
     }
 

@@ -29,6 +29,8 @@ struct CandidateWatch: Sendable {
     static let maxRefusalDelay = TimeAmount.hours(24)
 
     private var candidates: [Int: Candidate] = [:]
+    /// The candidates at which commits waited for an ACK at the last check, with nobody to send it.
+    private var awaiting: Set<Int> = []
 
     /// The candidate whose check has been due for the longest time; nil if none is due. It is not due again before `interval` has passed.
     mutating func next(of count: Int, every interval: TimeAmount, at now: NIODeadline) -> Int? {
@@ -47,6 +49,18 @@ struct CandidateWatch: Sendable {
         candidates[candidate] = Candidate(notBefore: known.notBefore, alone: alone, stranded: stranded)
         return stranded.isEmpty || !known.stranded.isEmpty ? nil : stranded
     }
+
+    /// Notes whether commits at a candidate wait for an ACK that nobody sends.
+    ///
+    /// - Returns: whether they have begun to wait.
+    mutating func note(awaitsACK: Bool, at candidate: Int) -> Bool {
+        guard !awaitsACK else { return awaiting.insert(candidate).inserted }
+        awaiting.remove(candidate)
+        return false
+    }
+
+    /// The candidates other than `current` at which commits wait for an ACK, in their order.
+    func awaiting(besides current: Int) -> [Int] { awaiting.subtracting([current]).sorted() }
 
     /// Notes that a candidate has refused a login. Kingbus does not log in there again for a long time.
     mutating func refused(_ candidate: Int, at now: NIODeadline) {

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import Logging
 import NIOCore
@@ -8,16 +9,39 @@ import Synchronization
 /// Every node has one. While a `CREATE USER` or `GRANT` waits for its ACK at the primary, nobody can log in there, and clients that wait for their
 /// commits can have taken all connections. A new leader that had to log in first could then never acknowledge. Other servers let a leader in, so
 /// that they need no such connection.
+///
+/// The leader's dump comes first: a full server has only one spare connection, and the dump's ACKs free the others.
 final class Standby: @unchecked Sendable {  // It is used on the upstream's loop only.
-    /// The time between two checks whether the connection exists and the server answers.
-    private static let interval = TimeAmount.seconds(1)
     /// Pauses after failures. Servers lock accounts after some wrong passwords in a row.
     private static let firstPause = TimeAmount.seconds(5)
     private static let maxPause = TimeAmount.hours(1)
 
+    /// For how many checks a connection is kept while the leader finds the server full. A leader that cannot pull transfers leadership to a node with such a
+    /// connection. If that has not happened by then, this connection may be what the leader lacks.
+    private static let maxChecksWhileFull = 12
+
+    /// What a node knows about the cluster's dump.
+    struct Situation: Sendable {
+        enum Leader: Sendable {
+            case pulls
+            /// It is about to connect to the server.
+            case connects
+            /// The server has no free connection for it.
+            case findsServerFull
+            /// There is no leader, or it fails for a reason that another node may not have.
+            case fails
+        }
+
+        /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader pulls at the moment.
+        var isAwaited: Bool?
+        var leader: Leader
+    }
+
     private unowned let upstream: Upstream
-    /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader pulls at the moment.
-    private let isAwaited: @Sendable () -> Bool?
+    private let situation: @Sendable () -> Situation
+    private var leader = Situation.Leader.connects
+    /// The checks at which the leader has found the server full since it last pulled.
+    private var checksWhileFull = 0
     private var isWanted = false
     private var task: RepeatedTask?
     private var ready: Ready?
@@ -33,10 +57,12 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
     }
 
     /// Begins at once. Call this on the upstream's event loop.
-    init(for upstream: Upstream, isAwaited: @escaping @Sendable () -> Bool?) {
+    ///
+    /// - Parameter interval: the time between two checks whether the connection exists and the server answers.
+    init(for upstream: Upstream, every interval: TimeAmount, situation: @escaping @Sendable () -> Situation) {
         self.upstream = upstream
-        self.isAwaited = isAwaited
-        task = upstream.loop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.interval) { [weak self] _ in self?.keep() }
+        self.situation = situation
+        task = upstream.loop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { [weak self] _ in self?.keep() }
     }
 
     deinit { task?.cancel() }
@@ -62,17 +88,29 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
     /// Connects if there is no connection to the server in use.
     private func keep() {
         defer { upstream.shared.withLock { $0.hasStandby = isReady } }
-        isWanted = isAwaited() ?? isWanted
+        take(situation())
         let settings = upstream.settings
         guard isWanted, settings.isStarted, !settings.urls.isEmpty else { return end() }
+        if leader == .findsServerFull, checksWhileFull > Self.maxChecksWhileFull { return end() }
         let candidate = upstream.connection?.candidate ?? settings.candidate ?? 0
         if let ready {
             if ready.candidate == candidate { return ready.handler.ping(ready.context) }
             end()
         }
-        guard !isConnecting, .now() >= notBefore, let target = try? upstream.makeTarget(candidate) else { return }
+        guard mayConnect, !isConnecting, .now() >= notBefore, let target = try? upstream.makeTarget(candidate) else { return }
         connect(to: candidate, at: target)
     }
+
+    private func take(_ situation: Situation) {
+        isWanted = situation.isAwaited ?? isWanted
+        // The leader has just logged in, so the cause of this node's failures is probably gone, too.
+        if situation.leader == .pulls, leader != .pulls { (failures, notBefore, checksWhileFull) = (0, .uptimeNanoseconds(0), 0) }
+        if situation.leader == .findsServerFull { checksWhileFull += 1 }
+        leader = situation.leader
+    }
+
+    /// A leader that fails makes its own attempts. Another node connects then, so that it can take over.
+    private var mayConnect: Bool { leader == .pulls || leader == .fails && upstream.status.state == .stopped }
 
     private func connect(to candidate: Int, at target: Upstream.Target) {
         isConnecting = true
@@ -83,8 +121,8 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
         }
         let settings = upstream.settings
         handler.onReady = { [weak self, unowned handler] context in
-            upstream.compare(handler.preparation, at: target) { [weak self] failure in
-                guard let self, failure == nil, settings.isSameOrder(as: upstream.settings), handler.isReady else {
+            upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
+                guard let self, comparison.failure == nil, settings.isSameOrder(as: upstream.settings), handler.isReady else {
                     handler.leave(context)
                     self?.failed()
                     return
@@ -105,5 +143,21 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
         isConnecting = false
         if hasTriedToLogIn { failures += 1 }
         notBefore = .now() + CandidateChoice.delay(after: max(failures, 1), from: Self.firstPause, upTo: Self.maxPause)
+    }
+}
+
+extension Standby.Situation.Leader {
+    /// - Parameters:
+    ///   - state: the upstream's state, as the leader reports it.
+    ///   - alerts: the codes of the leader's alerts.
+    init(_ state: UpstreamState, alerts: [String]) {
+        let failures = alerts.filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
+        self =
+            switch state {
+            case .running: .pulls
+            case _ where failures.contains(UpstreamFailure.alertPrefix + UpstreamFailure.fullCode): .findsServerFull
+            case .connecting where failures.isEmpty: .connects
+            default: .fails
+            }
     }
 }

@@ -1,5 +1,4 @@
 import Common
-import Log
 import Logging
 import MySQLClient
 import NIOCore
@@ -45,11 +44,19 @@ extension Upstream {
         return handler
     }
 
-    /// Connects; `completion` is called once, on `loop`.
+    /// Connects, unless an earlier login at the server still waits for its answer. `completion` is called once, on `loop`.
     func open(
         _ handler: UpstreamConnection, to target: Target, completion: @escaping (Result<any Channel, UpstreamFailure>) -> Void
     ) {
         let (host, port) = (target.url.host, target.url.port)
+        if let failure = stalledLogins[handler.endpoint]?.obstacle(at: .now()) {
+            // Callers do not expect the completion before this function returns.
+            return loop.assumeIsolated().execute {
+                handler.forgetOwner()
+                completion(.failure(failure))
+            }
+        }
+        watchLogin(of: handler)
         let bound = NIOLoopBound(handler, eventLoop: loop)
         ClientBootstrap(group: loop)
             .connectTimeout(connectTimeout)
@@ -63,66 +70,12 @@ extension Upstream {
             .hop(to: loop)
             .assumeIsolated()
             .whenComplete { result in
+                if case .failure = result { handler.forgetOwner() }
                 completion(
                     result.mapError {
                         let endpoint = HostPort(host: host, port: port)
                         return .retry("unreachable", "the upstream \(endpoint) cannot be reached: \(ConnectionReason.describe($0))")
                     })
-            }
-    }
-
-    // MARK: - Is it the same history?
-
-    /// Checks that the server has the same history: compares the commit time of the last transaction that it committed itself.
-    ///
-    /// No other check finds a server that was restored or reset, and has written more transactions since then than it had lost.
-    ///
-    /// - Parameters:
-    ///   - preparation: what the server has answered.
-    ///   - completion: called once, on `loop`; with nil if no difference was found.
-    func compare(_ preparation: UpstreamPreparation, at target: Target, completion: @escaping (UpstreamFailure?) -> Void) {
-        compare(preparation.comparable, preparation.facts, at: target, completion: completion)
-    }
-
-    /// Checks that a transaction which both the server and the log have is the same one.
-    func compare(
-        _ gtid: GTID?, _ facts: UpstreamPreparation.Facts, at target: Target, completion: @escaping (UpstreamFailure?) -> Void
-    ) {
-        guard let gtid, let executed = facts.executed else { return completion(nil) }
-        let handler = makeHandler(target, ours(committed.snapshot.state), for: .compare(gtid, executed: executed)) { _ in
-            // Only a connection whose purpose is a dump asks for this, whatever the server sends.
-            preconditionFailure("a connection that compares does not dump")
-        }
-        handler.onEnd = { [logger] failure in
-            // The account may be limited to one connection. Kingbus can still pull with it.
-            guard failure.code == "login_failed" else { return completion(failure) }
-            logger.warning("the upstream's history is not compared with the log's: \(failure.message)")
-            completion(nil)
-        }
-        handler.onCompare = { [self] found in
-            guard let found else { return completion(nil) }
-            heldTimes(of: gtid, from: facts.serverUUID) { held in
-                let isReplaced = held.map { $0.times.isReplaced(by: found, isFromServer: $0.isFromServer) } ?? false
-                completion(isReplaced ? .other(gtid) : nil)
-            }
-        }
-        open(handler, to: target) { if case .failure(let failure) = $0 { completion(failure) } }
-    }
-
-    /// The commit times of a transaction in the log, and whether the log is known to have it from this server; nil if the log does not have it.
-    private func heldTimes(
-        of gtid: GTID, from serverUUID: String, completion: @escaping ((times: CommitTimes, isFromServer: Bool)?) -> Void
-    ) {
-        if let lastTransaction, lastTransaction.gtid == gtid {
-            return completion((lastTransaction.times, lastTransaction.serverUUID == serverUUID))
-        }
-        let (catalog, limit, state) = (consensus.log.catalog, committed.visibleIndex, committed.snapshot.state)
-        let sourceEpoch = isSource(serverUUID, of: state) == true ? state.epoch : nil
-        NIOThreadPool.singleton.runIfActive(eventLoop: loop) { try catalog.commitTimes(of: gtid, through: limit) }
-            .assumeIsolated()
-            .whenComplete { result in
-                // If the log cannot be read, the dumps to replicas report that.
-                completion((try? result.get()).flatMap { $0 }.map { ($0.times, $0.epoch == sourceEpoch) })
             }
     }
 

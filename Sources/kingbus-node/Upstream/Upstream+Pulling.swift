@@ -174,6 +174,8 @@ struct DumpConnection {
     var acknowledgement = Acknowledgement()
     /// The timer for checks of the candidates.
     var look: RepeatedTask?
+    /// The timer for a comparison of the history that was postponed.
+    var comparison: Scheduled<Void>?
     var isLooking = false
     /// Whether the last check was of an earlier candidate, in order to return to it.
     var hasLookedBack = false

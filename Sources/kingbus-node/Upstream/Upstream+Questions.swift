@@ -79,10 +79,11 @@ extension Upstream {
                 completion(nil, preparation.facts)
             }
             // By now it is known whether the server takes only compressed connections.
-            compare(preparation, at: makeTarget(target.url, target.password)) { failure in
+            compare(preparation.comparable, preparation.facts, at: makeTarget(target.url, target.password)) { comparison in
                 guard isWaiting else { return }
                 timeout.cancel()
-                completion(failure?.naming(HostPort(host: target.url.host, port: target.url.port).description), preparation.facts)
+                completion(
+                    comparison.failure?.naming(HostPort(host: target.url.host, port: target.url.port).description), preparation.facts)
             }
         }
     }
@@ -134,7 +135,10 @@ extension Upstream {
             loop.execute { [self] in
                 let target = makeTarget(url, password)
                 let gtids = lastCommon(with: facts)
-                askAll(gtids.map(\.description), by: { place, answer in compare(gtids[place], facts, at: target) { answer($0, facts) } }) {
+                askAll(
+                    gtids.map(\.description),
+                    by: { place, answer in compare(gtids[place], facts, at: target) { answer($0.failure, facts) } }
+                ) {
                     [logger] answers in
                     let failures = answers.compactMap(\.failure)
                     if let other = failures.first(where: { $0.kind == .barred }) { return continuation.resume(returning: other) }

@@ -83,6 +83,7 @@ extension Upstream {
         self.connection?.isLooking = true
         look(at: earlier) { [self] failure, facts in
             guard isInUse(connection) else { return }
+            noteWaits(at: earlier, failure, facts)
             if let failure {
                 self.connection?.isLooking = false
                 if failure.kind == .barred { bar(facts.serverUUID, failure) }
@@ -117,6 +118,7 @@ extension Upstream {
         look(at: candidate) { [self] failure, facts in
             guard isInUse(connection) else { return }
             noteLogin(at: candidate, failure)
+            noteWaits(at: candidate, failure, facts)
             guard let executed = facts.executed, !executed.isSubset(of: committed.snapshot.state.executed) else {
                 self.connection?.isLooking = false
                 if facts.executed != nil { noteAlone(GTIDSet(), at: candidate) }
@@ -169,5 +171,23 @@ extension Upstream {
         return .blocked(
             "candidate_ahead", "\(url) has transactions that neither Kingbus nor the server that it reads from has: \(gtids)",
             hint: "If it is the primary now, read from it: kingbus-ctl upstream set \(url). If not, they were written there by mistake.")
+    }
+
+    // MARK: - Commits that wait
+
+    private func noteWaits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
+        // A full server does not answer, and the commits that were seen there may be the reason.
+        guard failure?.code != UpstreamFailure.fullCode, watch.note(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
+        let failure = awaitsACK(candidate)
+        logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
+    }
+
+    /// The failure to show if commits at a candidate wait for an ACK. Kingbus does not go there by itself: it may be an old primary.
+    func awaitsACK(_ candidate: Int) -> UpstreamFailure {
+        let url = settings.urls[candidate]
+        return .blocked(
+            "candidate_waits", "commits at \(url) wait for an acknowledgement, but Kingbus reads from another server",
+            hint: "If it is the primary, read from it: kingbus-ctl upstream set \(url). If not, keep clients away from it, and switch"
+                + " semi-synchronous replication off there.")
     }
 }

@@ -74,6 +74,8 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         var lookInterval: TimeAmount = .seconds(5)
         /// The time between checks of each candidate, also of the one in use, for problems that a dump does not show.
         var watchInterval: TimeAmount = .seconds(60)
+        /// The time between checks of the ``Standby``.
+        var standbyInterval: TimeAmount = .seconds(1)
     }
 
     /// Nothing more is proposed while this many bytes are proposed and not committed yet.
@@ -113,6 +115,8 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     var source: (serverUUID: String, epoch: UInt64)?
     /// Servers that refuse connections without compression, as `host:port`.
     var compressingServers: Set<String> = []
+    /// The logins that got no answer in time, by `host:port`.
+    var stalledLogins: [String: StalledLogins<OpenLogin>] = [:]
     /// The newest transaction that a connection has brought, and the server that sent it. The next connection's server is compared with it.
     private(set) var lastTransaction: (gtid: GTID, times: CommitTimes, serverUUID: String)?
     /// The `server_uuid` of each replica that is connected to a node of the cluster.
@@ -137,9 +141,9 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
 
     /// Keeps a connection ready from now on, also while this node does not lead.
     ///
-    /// - Parameter isAwaited: see ``Standby``.
-    func keepStandby(whileAwaited isAwaited: @escaping @Sendable () -> Bool?) {
-        loop.execute { self.standby = Standby(for: self, isAwaited: isAwaited) }
+    /// - Parameter situation: called on `loop`, before each check of the connection.
+    func keepStandby(_ situation: @escaping @Sendable () -> Standby.Situation) {
+        loop.execute { self.standby = Standby(for: self, every: self.options.standbyInterval, situation: situation) }
     }
 
     func setFollowers(_ followers: @escaping @Sendable () -> Set<String>) { loop.execute { self.followers = followers } }
@@ -171,6 +175,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             blocks.removeAll { settings.bars($0.serverUUID) }
             guard !isSame else { return }
             standby?.end()
+            endLoginPauses()
             startOver()
             disconnect(because: .retry("settings", "the upstream's settings changed"))
             // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection whose end
@@ -183,6 +188,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     /// Forgets all failures and tries again at once. Call this if their cause may be gone.
     func tryAgain() {
         loop.execute { [self] in
+            endLoginPauses()
             startOver()
             reconsider()
         }
@@ -209,6 +215,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             settings.isStarted = false
             standby?.end()
             standby = nil
+            closeStalledLogins()
             disconnect(because: .retry("stopped", "the node stops"))
             reconsider()
         }
@@ -330,12 +337,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             connection?.contact = contact.value
             connection?.semiSync = preparation.facts.semiSync
             connection?.isTrusted = hasSameHistory
-            compare(preparation, at: target) { [self] failure in
-                guard connection?.handler === handler else { return }
-                if let failure, !hasSameHistory || failure.kind == .barred { return disconnect(because: failure) }
-                connection?.isTrusted = true
-                pump()
-            }
+            compareServerInUse(preparation, at: target)
         }
         handler.onBytes = { [self] in pump() }
         handler.onEnd = { [self] failure in ended(failure, term) }
@@ -351,6 +353,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         guard let connection else { return }
         self.connection = nil
         connection.look?.cancel()
+        connection.comparison?.cancel()
         if connection.isTrusted, let last = connection.handler.lastTransaction {
             lastTransaction = (last.gtid, last.times, connection.handler.facts.serverUUID)
         }
@@ -360,7 +363,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         let reached: CandidateChoice.Progress =
             connection.isTrusted && progress.hasServed ? .served : progress.hasBegun ? .begun : .none
         if Self.ownReasons.contains(failure.code) {
-            choice.left(connection.candidate, at: .now())
+            choice.left(at: .now())
         } else {
             if failure.kind == .barred { bar(connection.handler.facts.serverUUID, failure) }
             failed(connection.candidate, failure, after: reached)
@@ -463,6 +466,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
                 status.isSemiSync = connection.semiSync?.keepsPromise ?? false
                 status.complaints =
                     choice.complaints(whileServing: connection.candidate) + watch.stranded(besides: connection.candidate).map(isAhead)
+                    + watch.awaiting(besides: connection.candidate).map(awaitsACK)
                     + [acknowledges ? connection.semiSync.flatMap(brokenPromise) : nil].compactMap(\.self)
                 return
             }

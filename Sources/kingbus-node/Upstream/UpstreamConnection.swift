@@ -48,6 +48,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
     private var lastActivity = NIODeadline.now()
     private var isPaused = false
     private var wantsRead = false
+    /// Whether the login has taken so long that the owner has given it up.
+    private var isStalled = false
 
     /// The owner sets these closures. `onDumpRequest` is called when the dump is requested, `onBytes` when there may be new batches, and `onEnd`
     /// once, with the reason why the connection has ended.
@@ -62,6 +64,11 @@ final class UpstreamConnection: ChannelDuplexHandler {
     var onReady: ((ChannelHandlerContext) -> Void)?
     /// Called instead of `onEnd` with the commit times of the transaction to compare; nil if the server does not send it.
     var onCompare: ((CommitTimes?) -> Void)?
+    /// Called before `onEnd` if the server does not answer the login in time. If this is set, the connection stays open without an owner, completes
+    /// the login if the server continues, and ends then.
+    var onLoginStall: ((UpstreamFailure, ChannelHandlerContext) -> Void)?
+    /// Called when the login has ended, also a stalled one; with nil if it has succeeded.
+    var onLoginEnd: ((UpstreamFailure?, ChannelHandlerContext) -> Void)?
 
     init(
         target: MySQLURL, password: SecretBytes, ours: UpstreamPreparation.Ours, purpose: UpstreamPreparation.Purpose = .dump,
@@ -130,10 +137,13 @@ final class UpstreamConnection: ChannelDuplexHandler {
         guard phase != .ended else { return }
         let quiet = NIODeadline.now() - lastActivity
         if quiet >= Self.patience(silence: silence, isSearching: isSearching), !isPaused {
-            end(
-                .retry(
-                    "silent", "the upstream \(endpoint) has sent nothing, not even a heartbeat, for \(quiet.nanoseconds / 1_000_000_000) s"),
-                context)
+            let what = phase == .login ? "has not answered the login" : "has sent nothing, not even a heartbeat,"
+            let failure = UpstreamFailure.retry("silent", "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s")
+            guard phase == .login, let onLoginStall else { return end(failure, context) }
+            isStalled = true
+            onLoginStall(failure, context)
+            onEnd?(failure)
+            forgetOwner()
         } else {
             watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkSilence(context) }
         }
@@ -179,6 +189,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// Ends the connection for `failure`; later calls do nothing.
     func end(_ failure: UpstreamFailure, _ context: ChannelHandlerContext) {
         guard phase != .ended else { return }
+        if phase == .login { onLoginEnd?(failure, context) }
         close(context) { onEnd?(failure.naming(endpoint)) }
     }
 
@@ -193,7 +204,14 @@ final class UpstreamConnection: ChannelDuplexHandler {
         phase = .ended
         watchdog?.cancel()
         report()
-        // The owner's closures refer to this handler: with them it would stay in memory, with its buffers and the password.
+        forgetOwner()
+        onLoginStall = nil
+        onLoginEnd = nil
+        context.close(promise: nil)
+    }
+
+    /// The owner's closures refer to this handler: with them it would stay in memory, with its buffers and the password.
+    func forgetOwner() {
         onDumpRequest = nil
         onBytes = nil
         onEnd = nil
@@ -201,7 +219,6 @@ final class UpstreamConnection: ChannelDuplexHandler {
         onLook = nil
         onReady = nil
         onCompare = nil
-        context.close(promise: nil)
     }
 
     // MARK: - Login and preparation
@@ -243,11 +260,15 @@ final class UpstreamConnection: ChannelDuplexHandler {
         case .wait: break
         case .done:
             phase = .preparing
+            onLoginEnd?(nil, context)
             if let compression = handshake.compression { startCompression(compression, context) }
+            if isStalled { return leave(context) }
             if phase == .preparing { sendRequest(context) }
         case .fail(let failure):
             if failure.code == .compressionRequired { onCompressionRequired?() }
-            end(UpstreamFailure(login: failure, as: target.user, at: endpoint), context)
+            var failure = UpstreamFailure(login: failure, as: target.user, at: endpoint)
+            failure.isBeforeGreeting = handshake.serverVersion.isEmpty
+            end(failure, context)
         }
     }
 
@@ -335,7 +356,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         if pingedAt == nil { sendRequest(context) }
     }
 
-    /// Closes a connection that stands ready and is not needed.
+    /// Closes a connection that is not needed, without a report.
     func leave(_ context: ChannelHandlerContext) { if phase != .ended { finish(context) {} } }
 
     private func beginDump(_ context: ChannelHandlerContext) {

@@ -29,6 +29,8 @@ struct UpstreamFailure: Error, Hashable, Sendable {
     var isCatchingUp = false
     /// Whether this is the stored reason of an earlier block, and not a new failure.
     var isRecalled = false
+    /// Whether the server refused the connection instead of greeting it. It does not count that as a failed login.
+    var isBeforeGreeting = false
 
     static func retry(_ code: String, _ message: String, hint: String = "Kingbus keeps trying.") -> UpstreamFailure {
         UpstreamFailure(kind: .retry, code: code, message: message, hint: hint)
@@ -63,8 +65,12 @@ extension UpstreamFailure {
             self = .retry(Self.compressionCode, "the upstream \(endpoint) takes only compressed connections")
             return
         }
+        if case .refused(let code) = failure.code, let hint = Self.hintForFullServer(code) {
+            self = .retry(Self.fullCode, "the upstream \(endpoint) has no free connection for '\(user)': \(failure.reason)", hint: hint)
+            return
+        }
         guard case .refused(let code) = failure.code, Self.refusedLogins.contains(code) else {
-            self = .retry("login_failed", "the login to the upstream \(endpoint) failed: \(failure.reason)")
+            self = .retry(Self.loginCode, "the login to the upstream \(endpoint) failed: \(failure.reason)")
             return
         }
         // Servers lock accounts after some wrong passwords in a row.
@@ -75,9 +81,26 @@ extension UpstreamFailure {
                 hint: "Set the right password with kingbus-ctl upstream set URL --password-file FILE. If the account requires a client"
                     + " certificate, name it in the URL (ssl-cert and ssl-key). \(again)")
         } else {
+            let cure =
+                code == .hostBlocked
+                ? "Unblock this node there: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
+                : "Let the account in there."
             self = .refused(
-                "login_failed", "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
-                hint: "Let the account in there. \(again)")
+                Self.loginCode, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)", hint: "\(cure) \(again)")
+        }
+    }
+
+    /// What a person can do if a server refuses a login because of a limit; nil if the error has another cause.
+    private static func hintForFullServer(_ code: ErrorCode) -> String? {
+        switch code {
+        case .tooManyConnections:
+            "Commits that wait for Kingbus keep their connections. MySQL has one more for a user with CONNECTION_ADMIN or SUPER: close"
+                + " the sessions of administrators and monitors that may use it. Or, in a session that is open or at admin_port, raise"
+                + " max_connections or KILL an idle connection. Kingbus keeps trying."
+        case .tooManyUserConnections, .userLimitReached:
+            "Raise max_user_connections there, or the limit of the account that the message names, or KILL idle connections of this user."
+                + " Kingbus keeps trying."
+        default: nil
         }
     }
 
@@ -109,8 +132,14 @@ extension UpstreamFailure {
 
     private static let subject = "the upstream"
 
+    /// The code of a failure's alert is this, followed by the failure's code.
+    static let alertPrefix = "upstream_"
     /// The server refuses the user or the password.
     static let accessDeniedCode = "access_denied"
+    /// The login has failed for another reason.
+    static let loginCode = "login_failed"
+    /// The server, or the account, has no free connection.
+    static let fullCode = "too_many_connections"
     /// The server refuses connections without compression. Kingbus connects again at once, with compression.
     static let compressionCode = "compression"
     /// The server has ended the dump because another one with the same `server_uuid` has begun.

@@ -58,10 +58,12 @@ struct UpstreamPreparation {
         /// The `server_uuid` of each server that it receives transactions from, or tries to, and whether it is connected to it now. Nil if the
         /// user may not ask.
         var sources: [String: Bool]?
+        /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/look`` asks for it.
+        var stuckCommits: UInt64 = 0
     }
 
     private enum Step: Int {
-        case facts, sources, variables, owned, executed, heartbeat, checksum, uuid, semiSync, register, done
+        case facts, sources, variables, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register, done
     }
 
     let purpose: Purpose
@@ -99,6 +101,7 @@ struct UpstreamPreparation {
             .sql(
                 "SHOW GLOBAL VARIABLES WHERE Variable_name IN ("
                     + (UpstreamVariables.names + SemiSyncSettings.names).map { "'\($0)'" }.joined(separator: ", ") + ")")
+        case .waits: .sql("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%'")
         case .owned: .sql("SELECT @@GLOBAL.gtid_owned")
         case .executed: .sql("SELECT @@GLOBAL.gtid_executed")
         case .heartbeat:
@@ -149,7 +152,7 @@ struct UpstreamPreparation {
     mutating func receive(_ error: ErrorPacket) throws(UpstreamFailure) {
         switch step {
         // The user may lack the privilege. The nodes of this cluster know their own replicas in any case.
-        case .sources, .variables: advance()
+        case .sources, .variables, .waits: advance()
         default: throw failure(error)
         }
     }
@@ -159,7 +162,8 @@ struct UpstreamPreparation {
     }
 
     private func isUnneeded(_ step: Step) -> Bool {
-        switch purpose {
+        if step == .waits { return purpose != .look || facts.semiSync?.isEnabled != true }
+        return switch purpose {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
         case .standby: [.heartbeat, .checksum, .semiSync].contains(step)
         case .look: step != .done && step.rawValue > Step.executed.rawValue
@@ -193,6 +197,7 @@ struct UpstreamPreparation {
             }
             facts.variables = UpstreamVariables(variables)
             facts.semiSync = SemiSyncSettings(variables)
+        case .waits: receiveWaits(result)
         case .owned: facts.owned = try set(Self.withoutOwners(result?.text(row: 0, column: 0) ?? ""), of: "gtid_owned")
         case .executed:
             let executed = try set(result?.text(row: 0, column: 0) ?? "", of: "gtid_executed")
@@ -217,6 +222,17 @@ struct UpstreamPreparation {
             sources[source] = sources[source] == true || state == "Yes"
         }
         facts.sources = sources
+    }
+
+    private mutating func receiveWaits(_ result: ResultSet?) {
+        guard let result, let semiSync = facts.semiSync else { return }
+        // The plugin that has the older names reports "master".
+        func count(_ name: String) -> UInt64 {
+            let names = ["Rpl_semi_sync_source_\(name)", "Rpl_semi_sync_master_\(name)"]
+            let row = result.rows.indices.first { names.contains(result.text(row: $0, column: 0) ?? "") }
+            return row.flatMap { result.text(row: $0, column: 1) }.flatMap { UInt64($0) } ?? 0
+        }
+        facts.stuckCommits = count("clients") < semiSync.awaitedReplicas ? count("wait_sessions") : 0
     }
 
     /// Decides whether Kingbus can pull from the server. This comes last, so that the server's sets are known in any case.

@@ -10,12 +10,18 @@ import Testing
     private static let barred = UpstreamFailure.barred("errant", "c was restored", hint: "")
     private static let refused = UpstreamFailure.refused("same_server_uuid", "d has another replica like us", hint: "")
 
+    private static func full(isBeforeGreeting: Bool) -> UpstreamFailure {
+        var failure = UpstreamFailure.retry(UpstreamFailure.fullCode, "e is full")
+        failure.isBeforeGreeting = isBeforeGreeting
+        return failure
+    }
+
     private func at(_ milliseconds: Int64) -> NIODeadline { .uptimeNanoseconds(1_000_000_000) + .milliseconds(milliseconds) }
 
     enum Input {
         case ended(Int, UpstreamFailure, CandidateChoice.Progress)
         case served(Int)
-        case left(Int)
+        case left
         case takenBack(Int)
     }
 
@@ -70,9 +76,22 @@ import Testing
             testDescription: "also if it serves in between", count: 1,
             inputs: often(.served(0), .ended(0, refused, .served)), askedAt: 59_000, candidate: nil
         ),
+        Row(testDescription: "one that Kingbus has left itself keeps its turn", count: 2, inputs: [(0, .left)], askedAt: 100, candidate: 0),
+        Row(
+            testDescription: "one that is full is tried again before the next", count: 2,
+            inputs: [(0, .ended(0, full(isBeforeGreeting: true), .none))], askedAt: 250, candidate: 0),
+        Row(
+            testDescription: "but not forever", count: 2, inputs: often(.ended(0, full(isBeforeGreeting: true), .none)), askedAt: 250,
+            candidate: 1),
+        Row(
+            testDescription: "one that stays full is tried four times a second", count: 1,
+            inputs: often(.ended(0, full(isBeforeGreeting: true), .none)), askedAt: 250, candidate: 0),
+        Row(
+            testDescription: "unless each attempt is a failed login", count: 1,
+            inputs: often(.ended(0, full(isBeforeGreeting: false), .none)), askedAt: 4000, candidate: nil),
         Row(
             testDescription: "one that is taken back is next", count: 2,
-            inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .takenBack(0)), (9000, .left(1))], askedAt: 9100, candidate: 0),
+            inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .takenBack(0)), (9000, .left)], askedAt: 9100, candidate: 0),
         Row(
             testDescription: "one that is taken back and does not serve is left alone for longer each time", count: 2,
             inputs: often(.takenBack(0), .ended(0, away, .none)), askedAt: 59_000, candidate: 1),
@@ -84,7 +103,7 @@ import Testing
             switch input {
             case .ended(let index, let failure, let progress): choice.ended(index, failure, after: progress, at: at(time))
             case .served(let index): choice.served(index, at: at(time))
-            case .left(let index): choice.left(index, at: at(time))
+            case .left: choice.left(at: at(time))
             case .takenBack(let index): choice.takeBack(index, at: at(time))
             }
         }

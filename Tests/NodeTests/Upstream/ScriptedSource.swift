@@ -9,6 +9,12 @@ import Synchronization
 struct ScriptedSource: Sendable {
     /// Whether it lets nobody in.
     var refusesLogins = false
+    /// Whether it takes connections and sends nothing, like a process that is stopped.
+    var isFrozen = false
+    /// How many connections it has; it refuses further ones with error 1040.
+    var maxConnections = Int.max
+    /// The commits that wait for an ACK although it has no semi-synchronous replica; nil if it has no semi-synchronous replication.
+    var waitingCommits: Int?
     var serverID = "1"
     var serverUUID = SourceFile.source.description
     var gtidMode = "ON"
@@ -23,7 +29,7 @@ struct ScriptedSource: Sendable {
 
     private static let version = "8.4.3"
     private var parser = PacketParser(nextSequence: 1)
-    private var isLoggedIn = false
+    private(set) var isLoggedIn = false
 
     /// What the server sends first.
     func greeting() throws -> [UInt8] {
@@ -32,6 +38,9 @@ struct ScriptedSource: Sendable {
             plugin: "caching_sha2_password")
         return packets(from: 0) { $0.append(greeting.encoded()) }
     }
+
+    /// What a full server sends instead.
+    func refusal() -> [UInt8] { packets(from: 0) { $0.append(ErrorPacket(.tooManyConnections, "Too many connections").encoded(for: [])) } }
 
     /// Takes in what the client sent, and returns what the server answers.
     mutating func answer(_ received: [UInt8]) throws -> [UInt8] {
@@ -79,7 +88,11 @@ struct ScriptedSource: Sendable {
             let channels = replicatesFrom.map { [[Array("Yes".utf8), Array($0.utf8)]] } ?? []
             return ResultSet(columns: [.text("Replica_IO_Running"), .text("Source_UUID")], rows: channels)
         } else if statement.hasPrefix("SHOW GLOBAL VARIABLES") {
-            rows = [["server_uuid", serverUUID], ["binlog_row_image", rowImage]]
+            rows =
+                [["server_uuid", serverUUID], ["binlog_row_image", rowImage]]
+                + (waitingCommits == nil ? [] : [["rpl_semi_sync_source_enabled", "ON"], ["rpl_semi_sync_source_timeout", "4294967295"]])
+        } else if statement.hasPrefix("SHOW GLOBAL STATUS"), let waitingCommits {
+            rows = [["Rpl_semi_sync_source_clients", "0"], ["Rpl_semi_sync_source_wait_sessions", "\(waitingCommits)"]]
         } else if statement.contains("gtid_owned") {
             rows = [[""]]
         } else if statement.contains("gtid_executed") {
@@ -98,9 +111,36 @@ final class SourcePort: Sendable {
         typealias OutboundOut = ByteBuffer
         private var source: ScriptedSource
 
-        init(_ source: ScriptedSource) { self.source = source }
+        private let box: Box
 
-        func channelActive(context: ChannelHandlerContext) { send(context) { try $0.greeting() } }
+        init(_ box: Box) {
+            self.box = box
+            source = box.source.withLock { $0 }
+        }
+
+        func channelActive(context: ChannelHandlerContext) {
+            let open = box.counts.withLock { counts in
+                counts.made += 1
+                counts.open += 1
+                return counts.open
+            }
+            guard open <= source.maxConnections else {
+                send(context) { $0.refusal() }
+                return context.close(promise: nil)
+            }
+            guard source.isFrozen else { return send(context) { try $0.greeting() } }
+            let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
+            box.frozen.withLock { [loop = context.eventLoop] in
+                $0.append { loop.execute { bound.value.0.send(bound.value.1) { try $0.greeting() } } }
+            }
+        }
+
+        func channelInactive(context: ChannelHandlerContext) {
+            box.counts.withLock { counts in
+                counts.open -= 1
+                if !source.isLoggedIn { counts.withoutLogin += 1 }
+            }
+        }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             let received = Array(unwrapInboundIn(data).readableBytesView)
@@ -115,7 +155,9 @@ final class SourcePort: Sendable {
 
     private final class Box: Sendable {
         let source: Mutex<ScriptedSource>
-        let connections = Mutex(0)
+        let counts = Mutex((made: 0, open: 0, withoutLogin: 0))
+        /// Sends the greeting on each connection that was made while the server was frozen.
+        let frozen = Mutex<[@Sendable () -> Void]>([])
         init(_ source: ScriptedSource) { self.source = Mutex(source) }
     }
 
@@ -128,8 +170,7 @@ final class SourcePort: Sendable {
         channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    box.connections.withLock { $0 += 1 }
-                    try channel.pipeline.syncOperations.addHandler(Conversation(box.source.withLock { $0 }))
+                    try channel.pipeline.syncOperations.addHandler(Conversation(box))
                 }
             }
             .bind(host: "127.0.0.1", port: 0).get()
@@ -138,7 +179,16 @@ final class SourcePort: Sendable {
     var url: String { "mysql://r@127.0.0.1:\(channel.localAddress?.port ?? 0)" }
 
     /// How many connections were made.
-    var connectionCount: Int { box.connections.withLock { $0 } }
+    var connectionCount: Int { box.counts.withLock { $0.made } }
+    var openCount: Int { box.counts.withLock { $0.open } }
+    /// How many connections have ended without a login.
+    var endedWithoutLogin: Int { box.counts.withLock { $0.withoutLogin } }
+
+    /// Lets a frozen server continue.
+    func wake() {
+        change { $0.isFrozen = false }
+        for greet in box.frozen.withLock({ $0 }) { greet() }
+    }
 
     /// Changes how the server behaves on connections that are made from now on.
     func change(_ body: (inout ScriptedSource) -> Void) { box.source.withLock { body(&$0) } }

@@ -13,7 +13,8 @@ import Testing
     @Test(
         arguments: [
             (1045, "access_denied", .refused), (3955, "login_failed", .refused), (3118, "login_failed", .refused),
-            (1129, "login_failed", .refused), (1040, "login_failed", .retry), (1053, "login_failed", .retry),
+            (1129, "login_failed", .refused), (1053, "login_failed", .retry), (1040, "too_many_connections", .retry),
+            (1203, "too_many_connections", .retry), (1226, "too_many_connections", .retry),
         ] as [(UInt16, String, UpstreamFailure.Kind)])
     func `a server that refuses the account is asked more and more slowly, and the hint says so`(
         number: UInt16, code: String, kind: UpstreamFailure.Kind
@@ -23,6 +24,7 @@ import Testing
         #expect((failure.code, failure.kind) == (code, kind))
         #expect(failure.message.contains("db1:3306") && failure.message.hasSuffix("no"))
         #expect(failure.hint.contains("once a minute") == (kind == .refused))
+        #expect(failure.hint.contains("host_cache") == (number == 1129))
     }
 
     /// Passes a function that writes a certificate and a key to files, and returns a URL with their paths. The files are removed after the test.

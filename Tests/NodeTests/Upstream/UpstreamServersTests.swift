@@ -12,13 +12,13 @@ extension UpstreamTests {
     private static let uuid = SourceFile.source.description
     private static let otherUUID = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 
-    private func settings(_ ports: SourcePort...) -> UpstreamSettings {
+    func settings(_ ports: SourcePort...) -> UpstreamSettings {
         var settings = UpstreamSettings()
         settings.urls = ports.map(\.url)
         return settings
     }
 
-    private func stop(_ upstream: Upstream, _ ports: SourcePort...) async throws {
+    func stop(_ upstream: Upstream, _ ports: SourcePort...) async throws {
         upstream.stop()
         try await upstream.loop.submit {}.get()
         for port in ports { try await port.close() }
@@ -37,7 +37,7 @@ extension UpstreamTests {
         try await wait { consensus.currentRole.isLeader }
     }
 
-    private func isPulled(_ port: SourcePort, by upstream: Upstream) -> Bool {
+    func isPulled(_ port: SourcePort, by upstream: Upstream) -> Bool {
         upstream.status.state == .running && port.url.hasSuffix(":\(upstream.status.server?.port ?? 0)")
     }
 
@@ -65,6 +65,42 @@ extension UpstreamTests {
         first.change { $0.executed += ",\(written)" }
         try await wait { upstream.status.complaints.isEmpty }
         try await stop(upstream, first, second)
+    }
+
+    @Test(.timeLimit(.minutes(5))) func `a server in use that stays the first of a new list is kept`() async throws {
+        let fixture = try LogFixture()
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next())
+        let (first, second) = (try await SourcePort(ScriptedSource()), try await SourcePort(ScriptedSource()))
+        upstream.settingsChanged(settings(first))
+        upstream.ingestTermChanged(1)
+        try await wait { isPulled(first, by: upstream) }
+        upstream.settingsChanged(settings(first, second))
+        upstream.ingestTermChanged(1)
+        try await wait { upstream.status.connections == 2 && upstream.status.state == .running }
+        #expect(isPulled(first, by: upstream))
+        try await stop(upstream, first, second)
+    }
+
+    /// - Parameter waiting: the place of the candidate whose commits wait.
+    @Test(.timeLimit(.minutes(5)), arguments: [0, 1])
+    func `a candidate whose commits wait while another one is used is reported`(waiting: Int) async throws {
+        let fixture = try LogFixture()
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        var source = ScriptedSource()
+        let used = try await SourcePort(source)
+        source.serverUUID = Self.otherUUID
+        source.waitingCommits = 2
+        let other = try await SourcePort(source)
+        var settings = waiting == 0 ? settings(other, used) : settings(used, other)
+        settings.setFacts(UpstreamVariables([.init(name: "server_uuid", value: Self.uuid)]), epoch: 1)
+        settings.candidate = 1 - waiting
+        upstream.settingsChanged(settings)
+        upstream.ingestTermChanged(1)
+        try await wait { upstream.status.complaints.map(\.code) == ["candidate_waits"] }
+        #expect(upstream.status.complaints.first?.hint.contains("upstream set \(other.url)") == true && isPulled(used, by: upstream))
+        other.change { $0.waitingCommits = 0 }
+        try await wait { upstream.status.complaints.isEmpty }
+        try await stop(upstream, used, other)
     }
 
     @Test(.timeLimit(.minutes(5))) func `a server that was barred while a member was too old for it is stored in the log later`()

@@ -49,7 +49,7 @@ import Testing
     ///
     /// - Parameter lookInterval: between looks at candidates; each is watched after five of them.
     func makeUpstream(
-        _ fixture: LogFixture, _ loop: any EventLoop, lookInterval: TimeAmount = .seconds(5),
+        _ fixture: LogFixture, _ loop: any EventLoop, lookInterval: TimeAmount = .seconds(5), heartbeat: TimeAmount = .minutes(2),
         confirm: @escaping Upstream.Confirm = { _, completion in completion(true) }, onLog: @escaping @Sendable (String) -> Void = { _ in }
     ) throws -> Upstream {
         let core = try Raft(
@@ -61,7 +61,8 @@ import Testing
             committed: fixture.committed, logger: logger)
         // On a busy machine, a test may take longer than the usual time after which the node closes a silent connection.
         let options = Upstream.Options(
-            spoolDirectory: fixture.log.spoolDirectory, heartbeat: .minutes(2), lookInterval: lookInterval, watchInterval: lookInterval * 5)
+            spoolDirectory: fixture.log.spoolDirectory, heartbeat: heartbeat, lookInterval: lookInterval, watchInterval: lookInterval * 5,
+            standbyInterval: .milliseconds(5))
         return Upstream(
             consensus: consensus, sealer: try Sealer(file: fixture.directory + "/secret"), options: options, confirm: confirm,
             logger: logger)

@@ -55,6 +55,8 @@ public struct ErrorCode: RawRepresentable, Hashable, Sendable {
     /// ER_COLUMNACCESS_DENIED_ERROR
     public static let columnAccessDenied = ErrorCode(rawValue: 1143)
     /// ER_LOCK_WAIT_TIMEOUT
+    package static let tooManyUserConnections = ErrorCode(rawValue: 1203)
+    package static let userLimitReached = ErrorCode(rawValue: 1226)
     public static let lockWaitTimeout = ErrorCode(rawValue: 1205)
     /// ER_LOCK_DEADLOCK
     public static let deadlock = ErrorCode(rawValue: 1213)

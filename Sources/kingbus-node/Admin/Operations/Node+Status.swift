@@ -217,6 +217,8 @@ extension UpstreamStatusAnswer {
             missingGTIDSet: "\(status.failure?.missing ?? GTIDSet())",
             errantGTIDSet: "\(status.failure?.errant ?? GTIDSet())", lagBytes: isRunning ? UInt64(status.pendingBytes) : nil,
             lagSeconds: isRunning ? status.lagSeconds(at: now, time: time) : nil)
+        serverID = settings.reportedFacts["server_id"].flatMap { UInt32($0) }
+        serverUUID = settings.reportedFacts["server_uuid"]
     }
 }
 
@@ -234,7 +236,8 @@ extension UpstreamState {
 extension AlertAnswer {
     /// - Parameter primary: the name of the registered server that is the upstream; nil if none is registered.
     fileprivate init(_ failure: UpstreamFailure, primary: String?) {
-        self.init(code: "upstream_" + failure.code, message: failure.message, hint: primary.map(failure.hint) ?? failure.hint)
+        self.init(
+            code: UpstreamFailure.alertPrefix + failure.code, message: failure.message, hint: primary.map(failure.hint) ?? failure.hint)
     }
 }
 
