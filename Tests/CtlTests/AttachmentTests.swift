@@ -155,4 +155,67 @@ import Testing
         let lines = ReplicaTable.text(try SampleStatus.status(Array(json.utf8)).replicas, hasTimes: true).split(separator: "\n")
         #expect(lines.count == 2 && lines[0].hasSuffix("SINCE") && lines[1].hasSuffix("2026-01-31T10:20:30Z"))
     }
+
+    @Test("a server with the server_id of the upstream or of another replica is refused")
+    func sameServerID() throws {
+        var status = try status()
+        (status.upstream.serverID, status.upstream.serverUUID) = (9, Self.source)
+        func message(serverID: UInt32) throws -> String? {
+            var replica = try replica()
+            replica.serverID = serverID
+            do throws(ClusterError) { try Attachment(replica: replica, status: status).check() } catch { return error.message }
+            return nil
+        }
+        #expect(try message(serverID: 9)?.contains("the upstream has the same server_id 9") == true)
+        #expect(try message(serverID: 2)?.contains("the replica at 127.0.0.1:5555 has the same server_id 2") == true)
+        // The server itself is connected already.
+        status.replicas[0].serverUUID = Self.own
+        #expect(try message(serverID: 2) == nil)
+    }
+
+    @Test("a reset is advised only for transactions that the upstream lacks, too")
+    func resetAdvice() throws {
+        var status = try status()
+        (status.upstream.lagBytes, status.upstream.lagSeconds, status.upstream.serverUUID) = (0, 0, Self.source)
+        func advisesReset(_ executed: String, _ change: (inout UpstreamStatusAnswer) -> Void = { _ in }) throws -> Bool {
+            var status = status
+            change(&status.upstream)
+            let attachment = Attachment(replica: try replica(executed), status: status)
+            let error = #expect(throws: ClusterError.self) { try attachment.check() }
+            return error?.hint?.contains("RESET") == true
+        }
+        let own = "\(Self.source):1-20,\(Self.own):1"
+        #expect(try advisesReset(own))
+        #expect(try !advisesReset("\(Self.source):1-24"))
+        #expect(try !advisesReset(own) { $0.state = .stopped })
+        #expect(try !advisesReset(own) { $0.lagSeconds = 60 })
+        #expect(try !advisesReset(own) { $0.serverUUID = Self.own })
+    }
+
+    private func replica(channel: [String: String]) throws -> ReplicaServer {
+        var replica = try replica()
+        let columns = channel.sorted { $0.key < $1.key }
+        replica.take(channels: ResultSet(columns: columns.map { .text($0.key) }, rows: [columns.map { Array($0.value.utf8) }]))
+        return replica
+    }
+
+    @Test("a named channel is refused before anything is stopped")
+    func namedChannel() throws {
+        #expect(try refusal(replica(channel: ["Channel_Name": "main"]))?.contains("the replication channel 'main'") == true)
+    }
+
+    @Test("filters, a delay and skipped errors get a warning, and only threads that ran are started again after a failure")
+    func unusualReplica() throws {
+        var replica = try replica(channel: [
+            "Channel_Name": "", "Replica_IO_Running": "Connecting", "Replica_SQL_Running": "No", "SQL_Delay": "3600",
+            "Replicate_Do_DB": "", "Replicate_Ignore_Table": "shop.audit",
+        ])
+        replica.skippedErrors = "1062"
+        let attachment = Attachment(replica: replica, status: try status())
+        let warnings = attachment.warnings(host: HostPort(host: "127.0.0.1", port: 3306))
+        try #require(warnings.count == 3)
+        #expect(warnings[0].hasSuffix(": Replicate_Ignore_Table") && warnings[1].contains("3600 s") && warnings[2].contains("1062"))
+        #expect(attachment.resumption == "START REPLICA IO_THREAD")
+        #expect(Attachment(replica: try self.replica(), status: try status()).resumption == nil)
+    }
 }

@@ -45,6 +45,7 @@ import Testing
             ("innodb_flush_log_at_trx_commit", "2", true, ["SET PERSIST innodb_flush_log_at_trx_commit = 1"]),
             ("max_allowed_packet", "1048576", false, ["SET PERSIST max_allowed_packet = 1073741824"]),
             ("rpl_semi_sync_source_timeout", "10000", true, ["SET PERSIST rpl_semi_sync_source_timeout = 4294967295"]),
+            ("rpl_semi_sync_source_wait_point", "AFTER_COMMIT", true, ["SET PERSIST rpl_semi_sync_source_wait_point = AFTER_SYNC"]),
             ("version", "5.5.60", true, []),
             ("version", "10.11.6-MariaDB", true, []),
         ] as [(String, String, Bool, [String])])
@@ -104,5 +105,19 @@ import Testing
         let lines = Diagnosis(of: server(["binlog_format": "x\nDROP DATABASE shop;", "sync_binlog": "0"])).script.split(separator: "\n")
         #expect(lines.filter { !$0.hasPrefix("-- ") } == ["SET PERSIST binlog_format = ROW;", "SET PERSIST sync_binlog = 1;"])
         #expect(lines.first == "-- necessary: binlog_format is x?DROP DATABASE shop;")
+    }
+
+    @Test(
+        "advice depends on the kind of server",
+        arguments: [
+            (["version": "5.7.20", "binlog_checksum": "NONE", "group_replication_group_name": "a"], []),
+            (["binlog_checksum": "NONE", "group_replication_group_name": "a"], ["binlog_checksum"]),
+            (["max_connect_errors": "100", "skip_name_resolve": "OFF"], ["max_connect_errors"]),
+            (["max_connect_errors": "100", "skip_name_resolve": "ON"], []),
+            (["rpl_semi_sync_source_enabled": nil, "rpl_semi_sync_master_enabled": "ON"], ["semi-sync plugin"]),
+            (["aurora_version": "3.05.2"], ["binlog retention hours"]), (["basedir": "/rdsdbbin/mysql/"], ["binlog retention hours"]),
+        ] as [([String: String?], [String])])
+    func kinds(changes: [String: String?], names: [String]) {
+        #expect(findings(server(changes)).map(\.name) == names)
     }
 }

@@ -17,6 +17,9 @@ struct AttachCommand: CtlCommand {
             Without --run, nothing is changed, and the printed statements have … for the password. With --run, the command waits until the \
             server replicates.
 
+            The server needs a server_id of its own, and must not have named replication channels. If a statement fails, replication that ran \
+            before is started again.
+
             If the server is the primary among the registered servers, it only gets the settings for replication. Kingbus uses them when \
             another server is the primary.
 
@@ -127,6 +130,9 @@ struct AttachCommand: CtlCommand {
     /// - Returns: the node that the server reads from; nil if it is the primary.
     private func attach(_ attachment: Attachment, _ mysql: MySQLConnection) async throws(ClusterError) -> HostPort? {
         let password = try password()
+        if let objection = ReplicaPassword.objection(toByteCount: password.utf8.count) {
+            throw ClusterError(.failure, objection, hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
+        }
         try tryLogin(at: attachment.nodes, password)
         do throws(ClientError) { try mysql.query("SET SESSION sql_mode = ''") } catch { throw ClusterError(error) }
         for statement in attachment.statements(user: replicaUser, password: password) {
@@ -134,10 +140,18 @@ struct AttachCommand: CtlCommand {
                 let name = statement.split(separator: " ").prefix(2).joined(separator: " ")
                 // If a statement has a syntax error, the server's message repeats a part of the statement, which may contain the password.
                 let reason = error.code == .server(.syntax) ? "the server does not know a part of the statement" : error.reason
-                throw ClusterError(.failure, "\(error.endpoint): \(name) failed: \(reason)", hint: error.hint)
+                throw ClusterError(.failure, "\(error.endpoint): \(name) failed: \(reason)\(resume(attachment, mysql))", hint: error.hint)
             }
         }
         return attachment.isPrimary ? nil : try await waitUntilReplicating(mysql, attachment)
+    }
+
+    /// Starts the replication again that ran before the statements.
+    ///
+    /// - Returns: the end of the error message, which says whether it runs.
+    private func resume(_ attachment: Attachment, _ mysql: MySQLConnection) -> String {
+        guard let statement = attachment.resumption else { return "" }
+        return (try? mysql.query(statement)) == nil ? "; its replication may be stopped: run \(statement) there" : "; it replicates again"
     }
 
     private func password() throws(ClusterError) -> String {

@@ -48,6 +48,19 @@ struct Attachment {
             throw refuse(
                 "the cluster has the same server_id, or it is 0: \(replica.serverID)", "change it there: SET PERSIST server_id = …")
         }
+        // MySQL would report it only if the other server were the direct source.
+        if let other = namesake {
+            throw refuse(
+                "\(other) has the same server_id \(replica.serverID), and a replica silently skips transactions with its own",
+                "change it there: SET PERSIST server_id = …")
+        }
+        if let channel = replica.namedChannels.first {
+            let word = ReplicationWords(of: replica.version).replica
+            throw refuse(
+                "it has the replication channel '\(channel)', and only the default channel can be attached",
+                "if the cluster is to replace that channel, remove it first: STOP \(word) FOR CHANNEL \(SQLText.quoted(channel));"
+                    + " RESET \(word) ALL FOR CHANNEL \(SQLText.quoted(channel))")
+        }
         if let registered {
             guard primary != nil else {
                 throw refuse("the primary is being replaced", "run the command again when kingbus-ctl primary shows one")
@@ -71,6 +84,11 @@ struct Attachment {
                 .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
                 hint: "run the command again when kingbus-ctl status shows a leader")
         }
+        guard unknown.isEmpty || isMissingUpstream(unknown) else {
+            throw refuse(
+                "it has transactions that the cluster does not have: \(unknown)",
+                "the cluster may be behind, or may not read from the primary; see kingbus-ctl status, and run the command again")
+        }
         guard unknown.isEmpty else {
             let reset = replica.version >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
             throw refuse(
@@ -85,7 +103,32 @@ struct Attachment {
         }
     }
 
+    /// Another server with the replica's `server_id`, in words; nil if none is known.
+    private var namesake: String? {
+        let upstream = status.upstream
+        if upstream.serverID == replica.serverID, upstream.serverUUID != replica.serverUUID { return "the upstream" }
+        // Tools have no server_uuid, and never become a primary.
+        let other = status.replicas.first { $0.serverID == replica.serverID && $0.serverUUID ?? replica.serverUUID != replica.serverUUID }
+        return other.map { "the replica at \($0.address)" }
+    }
+
+    /// Whether it is certain that the upstream lacks transactions, too. Only then may a person be advised to remove them from the replica.
+    private func isMissingUpstream(_ gtids: GTIDSet) -> Bool {
+        let upstream = status.upstream
+        guard upstream.state == .running, upstream.lagBytes == 0, upstream.lagSeconds == 0, let source = upstream.serverUUID else {
+            return false
+        }
+        // If the upstream replicates from this server, the transactions are on their way.
+        return source != replica.serverUUID && !replica.replicas.contains(source) && !gtids.entries.contains { "\($0.source)" == source }
+    }
+
     // MARK: - Statements
+
+    /// The statement that lets the replica continue as before if one of ``statements(user:password:)`` fails; nil if nothing ran.
+    var resumption: String? {
+        guard !isPrimary, !replica.runningThreads.isEmpty else { return nil }
+        return "START \(ReplicationWords(of: replica.version).replica) \(replica.runningThreads.joined(separator: ", "))"
+    }
 
     /// The nodes' MySQL ports, as far as they are known. The first one has the fewest readers.
     var nodes: [HostPort] {
@@ -108,7 +151,6 @@ struct Attachment {
     func statements(user: String, password: String?) -> [String] {
         guard let first = nodes.first else { return [] }
         let words = ReplicationWords(of: replica.version)
-        let replicaWord = words.hasReplica ? "REPLICA" : "SLAVE"
         let (change, source) = words.hasSource ? ("CHANGE REPLICATION SOURCE TO", "SOURCE") : ("CHANGE MASTER TO", "MASTER")
         var options = [
             "\(source)_HOST=\(SQLText.quoted(first.host))", "\(source)_PORT=\(first.port)", "\(source)_USER=\(SQLText.quoted(user))",
@@ -117,7 +159,7 @@ struct Attachment {
         if words.hasSource { options += ["SOURCE_RETRY_COUNT=3", "SOURCE_CONNECTION_AUTO_FAILOVER=1"] }
         if replica.version >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
         let settings = (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
-        return isPrimary ? settings : (replica.isReplica ? ["STOP \(replicaWord)"] : []) + settings + ["START \(replicaWord)"]
+        return isPrimary ? settings : (replica.isReplica ? ["STOP \(words.replica)"] : []) + settings + ["START \(words.replica)"]
     }
 
     /// Changes the replica's list of sources to the nodes. MySQL refuses to add a source that is there already.
@@ -147,6 +189,14 @@ struct Attachment {
         }
         if !ReplicationWords(of: replica.version).hasSource, nodes.count > 1 {
             warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
+        }
+        if !replica.filters.isEmpty {
+            warnings.append(
+                "\(host) has replication filters, so it has GTIDs without their rows: \(replica.filters.joined(separator: ", "))")
+        }
+        if replica.delaySeconds > 0 { warnings.append("\(host) keeps its delay of \(replica.delaySeconds) s") }
+        if let errors = replica.skippedErrors {
+            warnings.append("\(host) skips transactions at errors (\(errors)), so its rows can differ from the primary's")
         }
         return warnings
     }

@@ -21,6 +21,15 @@ struct ReplicaServer {
     var sources: [Source] = []
     /// The `server_uuid` of each replica that reads from it.
     var replicas: Set<String> = []
+    /// Its replication channels, except the default one.
+    var namedChannels: [String] = []
+    /// The threads of the default channel that run, as `START REPLICA` names them.
+    var runningThreads: [String] = []
+    /// The replication filters that are set, as the columns of `SHOW REPLICA STATUS` name them.
+    var filters: [String] = []
+    var delaySeconds: UInt64 = 0
+    /// The errors at which it skips a transaction, as in `replica_skip_errors`; nil if there are none.
+    var skippedErrors: String?
 }
 
 extension ReplicaServer {
@@ -39,12 +48,19 @@ extension ReplicaServer {
             throw ClientError(.malformed, at: connection.endpoint, "its gtid_executed cannot be read: \(error)")
         }
         let words = ReplicationWords(of: version)
-        isReplica = try connection.query(words.showStatus).rows.isEmpty == false
+        take(channels: try connection.query(words.showStatus))
+        let skipped = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('replica_skip_errors', 'slave_skip_errors')")
+        skippedErrors = skipped.text(row: 0, column: 1).flatMap { $0.isEmpty || $0 == "OFF" ? nil : $0 }
         if let list = try connection.permitted(words.showReplicas) {
             let column = words.hasReplica ? "Replica_UUID" : "Slave_UUID"
             replicas = Set(list.rows.indices.compactMap { list.text(row: $0, column: column) })
         }
         guard words.hasSource else { return }
+        // A server without a source has no row in the status, but its filters apply as soon as it has one.
+        if !isReplica, let rules = try connection.permitted("SELECT FILTER_NAME FROM performance_schema.replication_applier_global_filters")
+        {
+            filters = rules.rows.indices.compactMap { rules.text(row: $0, column: 0) }
+        }
         let list = try connection.query(
             "SELECT Host, Port, Weight FROM performance_schema.replication_asynchronous_connection_failover WHERE Channel_name = ''")
         sources = list.rows.indices.map { row in
@@ -52,6 +68,26 @@ extension ReplicaServer {
             return Source(
                 address: HostPort(host: list.text(row: row, column: 0) ?? "", port: port),
                 weight: list.text(row: row, column: 2).flatMap { Int($0) } ?? 0)
+        }
+    }
+
+    private static let filterColumns = [
+        "Replicate_Do_DB", "Replicate_Ignore_DB", "Replicate_Do_Table", "Replicate_Ignore_Table", "Replicate_Wild_Do_Table",
+        "Replicate_Wild_Ignore_Table", "Replicate_Rewrite_DB", "Replicate_Ignore_Server_Ids",
+    ]
+
+    /// Takes in the answer to `SHOW REPLICA STATUS`.
+    mutating func take(channels: ResultSet) {
+        isReplica = !channels.rows.isEmpty
+        for row in channels.rows.indices {
+            func text(_ names: String...) -> String { names.lazy.compactMap { channels.text(row: row, column: $0) }.first ?? "" }
+            guard text("Channel_Name").isEmpty else {
+                namedChannels.append(text("Channel_Name"))
+                continue
+            }
+            runningThreads = ["IO", "SQL"].filter { text("Replica_\($0)_Running", "Slave_\($0)_Running") != "No" }.map { $0 + "_THREAD" }
+            filters = Self.filterColumns.filter { !text($0).isEmpty }
+            delaySeconds = UInt64(text("SQL_Delay")) ?? 0
         }
     }
 }

@@ -30,6 +30,7 @@ struct Diagnosis {
         checkBinlog()
         checkDurability()
         checkPrivileges()
+        checkConnectErrors()
         checkSemiSync()
     }
 
@@ -107,7 +108,10 @@ struct Diagnosis {
             "binlog_row_image", "FULL", necessary: false,
             "Events lack the columns that did not change. flashback and some change-data tools need them.")
         expect("binlog_row_metadata", "FULL", necessary: false, "Events lack the names of columns. Some change-data tools need them.")
-        expect("binlog_checksum", "CRC32", necessary: false, "Nobody can recognise an event that was damaged on its way or on a disk.")
+        // Before 8.0.21, a member of a group refuses all writes if it has checksums.
+        if (server.variables["group_replication_group_name"] ?? "").isEmpty || server.version >= ServerVersion(8, 0, 21) {
+            expect("binlog_checksum", "CRC32", necessary: false, "Nobody can recognise an event that was damaged on its way or on a disk.")
+        }
         checkExpiry()
         if let bytes = server.variables["max_allowed_packet"].flatMap({ UInt64($0) }), bytes < Self.minPacketBytes {
             add(
@@ -124,7 +128,13 @@ struct Diagnosis {
 
     private mutating func checkExpiry() {
         let meaning = "The server soon removes its binary logs. If Kingbus cannot pull for longer than that, it misses transactions."
-        if let seconds = server.variables["binlog_expire_logs_seconds"].flatMap({ UInt64($0) }), seconds > 0 {
+        if server.variables["aurora_version"] != nil || server.variables["basedir"]?.hasPrefix("/rdsdbbin/") == true {
+            add(
+                "binlog retention hours", necessary: false, "RDS and Aurora remove binary logs by this setting, which is not checked here.",
+                remark:
+                    "Set it with CALL mysql.rds_set_configuration('binlog retention hours', 168). Kingbus was not tried with these services."
+            )
+        } else if let seconds = server.variables["binlog_expire_logs_seconds"].flatMap({ UInt64($0) }), seconds > 0 {
             guard seconds < Self.minExpirySeconds else { return }
             add(
                 "binlog_expire_logs_seconds", necessary: false, meaning,
@@ -141,6 +151,19 @@ struct Diagnosis {
         expect(
             "innodb_flush_log_at_trx_commit", "1", necessary: true,
             "If its machine fails, the server's tables can lose transactions that its binary log and all replicas have.")
+    }
+
+    private static let minConnectErrors: UInt64 = 10_000
+
+    /// MySQL counts the errors only if it looks up the names of hosts.
+    private mutating func checkConnectErrors() {
+        guard server.variables["skip_name_resolve"] == "OFF", let count = server.variables["max_connect_errors"].flatMap({ UInt64($0) }),
+            count < Self.minConnectErrors
+        else { return }
+        add(
+            "max_connect_errors", necessary: false,
+            "After this many interrupted connections in a row, the server blocks a host. Kingbus cannot pull from a host that is blocked.",
+            sql: [setting("max_connect_errors", "\(Self.minConnectErrors)")], remark: fileRemark)
     }
 
     private mutating func checkPrivileges() {
@@ -169,6 +192,15 @@ struct Diagnosis {
                 "semi-sync", necessary: false, "\(loss) With this plugin, commits can wait until Kingbus has them.",
                 sql: ["INSTALL PLUGIN rpl_semi_sync_\(name) SONAME 'semisync_\(name).so'"],
                 remark: "Then let Kingbus connect again (kingbus-ctl upstream stop, and start), and run this command once more.")
+        }
+        if settings.switchName.contains("master"), server.version >= ServerVersion(8, 0, 26) {
+            add(
+                "semi-sync plugin", necessary: false, "The server has the older plugin, which works, but which MySQL 9 no longer has.",
+                remark: "To replace it, first uninstall it and remove its settings. With both plugins, MySQL loads neither.")
+        }
+        for name in ServerSettings.waitPointNames {
+            expect(
+                name, "AFTER_SYNC", necessary: settings.isEnabled, "Other clients see a commit before Kingbus has it, and it can be lost.")
         }
         let isConnected = server.semiSyncReplicas > 0
         let connectFirst = "Let Kingbus read from this server first, and run this command again. Commits would wait for it now."

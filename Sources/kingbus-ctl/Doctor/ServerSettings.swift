@@ -20,8 +20,12 @@ struct ServerSettings {
         [
             "version", "gtid_mode", "enforce_gtid_consistency", "log_bin", "binlog_format", "binlog_row_image", "binlog_row_metadata",
             "binlog_checksum", "log_replica_updates", "log_slave_updates", "binlog_expire_logs_seconds", "expire_logs_days",
-            "innodb_flush_log_at_trx_commit", "server_id", "max_allowed_packet",
-        ] + SemiSyncSettings.names
+            "innodb_flush_log_at_trx_commit", "server_id", "max_allowed_packet", "max_connect_errors", "skip_name_resolve",
+            "group_replication_group_name", "basedir", "aurora_version",
+        ] + waitPointNames + SemiSyncSettings.names
+
+    /// The variable that says whether other clients see a commit before its ACK, as the newer and the older plugin name it.
+    static let waitPointNames = ["rpl_semi_sync_source_wait_point", "rpl_semi_sync_master_wait_point"]
 
     var version: ServerVersion { ServerVersion(parsing: variables["version"] ?? "") }
 
@@ -75,6 +79,7 @@ struct ReplicationWords {
         hasSource = !version.isMariaDB && version >= ServerVersion(8, 0, 23)
     }
 
+    var replica: String { hasReplica ? "REPLICA" : "SLAVE" }
     var showReplicas: String { hasReplica ? "SHOW REPLICAS" : "SHOW SLAVE HOSTS" }
     var showStatus: String { hasReplica ? "SHOW REPLICA STATUS" : "SHOW SLAVE STATUS" }
 }
