@@ -30,18 +30,21 @@ extension MySQLConnection {
             let prefix = keys.text(row: row, column: 3).flatMap { Int($0) } ?? 0
             tables[place].primaryKey.append(TableSchema.KeyPart(column: keys.text(row: row, column: 2) ?? "", prefixLength: prefix))
         }
-        let privileges = try SchemaPrivileges(of: self)
-        try addTriggers(to: &tables, places, privileges)
+        // information_schema leaves out what the user may not see, without an error.
+        let grants = try Grants(of: self)
+        try addTriggers(to: &tables, places, grants)
         try addForeignKeys(to: &tables, places)
         try addVersioning(to: &tables, places)
-        var schema = DatabaseSchema(tables: tables, knowsForeignKeys: privileges.seesAllTables)
-        if !privileges.seesAllTables { schema.restrictedAccount = privileges.account }
+        let seesAllTables = grants.statementToSeeAllTables == nil
+        var schema = DatabaseSchema(tables: tables, knowsForeignKeys: seesAllTables)
+        if !seesAllTables { schema.restrictedAccount = grants.account }
         return schema
     }
 
-    private func addTriggers(to tables: inout [TableSchema], _ places: [[String]: Int], _ privileges: SchemaPrivileges) throws(ClientError)
-    {
-        for index in tables.indices where !privileges.seesTriggers(of: tables[index]) { tables[index].triggers = nil }
+    private func addTriggers(to tables: inout [TableSchema], _ places: [[String]: Int], _ grants: Grants) throws(ClientError) {
+        for index in tables.indices where !grants.has("TRIGGER", database: tables[index].database, table: tables[index].name) {
+            tables[index].triggers = nil
+        }
         for row in try texts("SELECT EVENT_OBJECT_SCHEMA, EVENT_OBJECT_TABLE, TRIGGER_NAME FROM information_schema.TRIGGERS") {
             if let place = places[[row[0], row[1]]] { tables[place].triggers = (tables[place].triggers ?? []) + [row[2]] }
         }

@@ -132,31 +132,6 @@ extension ServerFacts {
     }
 }
 
-/// The privileges of the current user, from `SHOW GRANTS`.
-struct Grants: Hashable, Sendable {
-    /// Global privileges.
-    private var privileges: Set<String> = []
-    /// As in a GRANT statement.
-    private(set) var account = "the user"
-
-    /// - Parameter lines: such as ``GRANT PROCESS, REPLICATION SLAVE ON *.* TO `user`@`host` ``.
-    init(_ lines: [String]) {
-        for line in lines {
-            let parts = line.split(separator: " ON *.* TO ", maxSplits: 1)
-            guard parts.count == 2, parts[0].hasPrefix("GRANT ") else { continue }
-            for name in parts[0].dropFirst("GRANT ".count).split(separator: ",") { privileges.insert(String(name.drop { $0 == " " })) }
-            let option = " WITH GRANT OPTION"
-            account = String(parts[1].hasSuffix(option) ? parts[1].dropLast(option.count) : parts[1])
-        }
-    }
-
-    /// The statement that grants what is missing; nil if nothing is.
-    func statement(for wanted: [String]) -> String? {
-        let missing = wanted.filter { !privileges.contains($0) }
-        return missing.isEmpty ? nil : "GRANT \(missing.joined(separator: ", ")) ON *.* TO \(account)"
-    }
-}
-
 extension ServerFacts.Channel {
     /// Reads a row of SHOW REPLICA STATUS.
     init(_ rows: ResultSet, row: Int) {
