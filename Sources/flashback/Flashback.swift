@@ -3,6 +3,7 @@ import BinlogInput
 import ClusterAPI
 import Common
 import Glibc
+import MySQLClient
 import ToolArguments
 
 @main
@@ -137,6 +138,13 @@ struct Flashback: ParsableCommand {
                 )
             }
         }
+        if target.rewind {
+            let transactions = try filter.transactions()
+            guard transactions.included != nil, try filter.rows().isEmpty, try filter.rewrite().isEmpty, transactions.excluded == nil,
+                transactions.since == nil, transactions.until == nil, transactions.serverID == nil, filter.startPosition == 0,
+                filter.stopPosition == nil, notIn == nil
+            else { throw ValidationError("--rewind undoes whole transactions; select them with --gtid, and leave out the other filters") }
+        }
         if noPrimaryKey {
             guard output == .sql, target.url == nil else { throw ValidationError("--no-primary-key is only for sql output") }
             guard try filter.rows().changes == [.delete] else {
@@ -174,6 +182,7 @@ struct Flashback: ParsableCommand {
         undo.stopPosition = filter.stopPosition
         undo.showsProgress = true
         undo.tell = { [logLevel] line in LogLevel.notice.tell(line.onOneLine, tool: "flashback", threshold: logLevel) }
+        if target.rewind, let url = target.apply { return try rewind(undo, at: url) }
         do throws(ToolError) {
             let server = try target.url.map { url throws(ToolError) in
                 try Target(url, passwordFile: passwordFile, isLogged: !target.disableLogBin) { tell(.warning, $0) }
@@ -211,15 +220,30 @@ struct Flashback: ParsableCommand {
                 outcome = verdict.outcome
                 if outcome == .reversible, !check { try undo.write(plan, to: outputFile) }
             }
-        } catch {
-            tell(.error, "\(error)")
-            throw ExitCode(Self.exitCodes[error.code] ?? ExitCode.failure.rawValue)
-        }
+        } catch { throw report(error) }
         switch outcome {
         case .reversible: return
         case .irreversible: throw ExitCode(Self.irreversibleExitCode)
         case .undecidable: throw ExitCode(Self.undecidableExitCode)
         }
+    }
+
+    private func report(_ error: ToolError) -> ExitCode {
+        tell(.error, "\(error)")
+        return ExitCode(Self.exitCodes[error.code] ?? ExitCode.failure.rawValue)
+    }
+
+    private func rewind(_ undo: Undo, at url: String) throws(ExitCode) {
+        let refusal: RewindRefusal?
+        do throws(ToolError) {
+            var rewind = try Rewind(undo, tell: tell) { (isLogged) throws(ToolError) in
+                try Target(url, passwordFile: passwordFile, isLogged: isLogged) { tell(.warning, $0) }
+            }
+            refusal = try rewind.run(inputs)
+        } catch { throw report(error) }
+        guard let refusal else { return }
+        tell(.error, refusal.text)
+        throw ExitCode(Self.irreversibleExitCode)
     }
 
     /// Undoes changes on a server, or compares its rows.

@@ -27,6 +27,10 @@ struct Undo {
     var comparesRows = false
     /// Whether the undone transactions must be the last ones of the binlog, and no transaction that is kept may depend on them.
     var mustBeTail = false
+    /// Whether the plan is for a ``Rewind``, which also handles triggers and prepared XA transactions.
+    var rewinds = false
+    /// Whether an XA transaction counts as committed at its XA PREPARE.
+    var commitsPreparedXA = false
     /// Only transactions that begin at this byte of the first file or after it are undone.
     var startPosition: UInt64 = 0
     /// Only transactions that begin before this byte of the last file are undone; nil for the end of the file.

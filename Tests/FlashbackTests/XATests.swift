@@ -56,6 +56,24 @@ import TestSupport
         #expect(try Self.verdict([script], undo).warnings == [])
     }
 
+    @Test("a rewind rolls back what is left prepared, and prepares again what was only ended")
+    func rewind() throws {
+        var script = BinlogScript()
+        for (row, xid) in ["61", "62", "63"].enumerated() { script.xa(xid, row: UInt8(row + 1)) }
+        script.end("XA COMMIT", "61")
+        script.end("XA ROLLBACK", "62")
+        script.xa("64", row: 4)
+        script.end("XA COMMIT", "64")
+        script.xa("61", row: 5)
+        var undo = try Self.only("4-8")
+        undo.rewinds = true
+        #expect(try Self.undone([script], undo) == ["4", "1"])
+        let folder = try TemporaryFolder()
+        let plan = try undo.examine([try folder.write(script.bytes, "binlog.000001")]).plan
+        #expect(plan.preparedXA == ["X'61',X'',1"])
+        #expect(plan.endedXA.map { "\($0.xid) \($0.gtid.number)" } == ["X'61',X'',1 1", "X'62',X'',1 2"])
+    }
+
     @Test("the XA COMMIT may be in a later file")
     func files() throws {
         var first = BinlogScript(time: 1)

@@ -20,6 +20,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     /// The number of transactions that earlier runs have undone.
     private let undoneBefore: UInt64
     private var line = ProgressLine()
+    /// Whether the session is in an XA transaction, which the caller ends. This needs a run without ``progress``.
+    var isInXA = false
 
     /// The reason why the work ends.
     private var failure: ToolError?
@@ -29,13 +31,16 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private var isInTransaction = false
     private var isOpen = false
     private var place: EventPlace?
-    private var checksForeignKeys = false
+    /// Nil if it is not known.
+    private var checksForeignKeys: Bool? = false
     private var foreignKeys: ForeignKeyChecks
     private var known = UndoTableCache(comparesAll: true)
 
     private var writer = ValueWriter()
     private var statement = ByteSink(capacity: 1 << 12)
     private let rows = BackwardRows()
+    /// Nil if no statement would fire a trigger.
+    private let rowEvents: RowEventStatement?
     private var batch = StatementBatch()
     private var sent: [Sent] = []
     /// The keys of the rows in the batch, for messages.
@@ -45,6 +50,9 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     fileprivate struct Sent {
         enum Kind {
             case setting, counting, row
+            /// The three statements for a row whose SQL would fire a trigger: a query for the row as the change left it, a BINLOG statement,
+            /// and a query for the row as it was before.
+            case changedRow, rowEvent, restoredRow
         }
 
         var kind: Kind
@@ -64,6 +72,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         self.survey = survey
         self.progress = progress
         self.undoneBefore = undoneBefore
+        rowEvents = tables.triggered.isEmpty ? nil : RowEventStatement()
     }
 
     // MARK: - Statements and transactions
@@ -71,11 +80,16 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     mutating func enter(_ format: FileFormat) throws(ToolError) {
         foreignKeys.isMariaDB = format.isMariaDB
         known.removeAll()
+        rowEvents?.enter(format)
         try makeRoom()
     }
 
-    mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+    mutating func beginStatement() { rowEvents?.beginStatement() }
+
+    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {
+        rowEvents?.addTable(event, id: map.tableID, checksum: checksum)
+    }
+
     mutating func move(to place: EventPlace) { self.place = place }
 
     mutating func makeRoom() throws(ToolError) {
@@ -96,7 +110,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
 
     mutating func finish() throws(ToolError) {
         endTransaction()
-        if isOpen { flush(andThen: "ROLLBACK") }
+        if isOpen { flush(andThen: isInXA ? nil : "ROLLBACK") }
         TerminalLine.clear()
         try makeRoom()
     }
@@ -120,11 +134,54 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         if !isInTransaction { beginTransaction() }
         let isSkipped = number <= undoneBefore
         let table = known.table(plan)
+        if !isSkipped, let rowEvents, firesTrigger(table, plan.event.action) {
+            // A row event sets this variable of the session.
+            checksForeignKeys = nil
+            return try rows.forEach(of: event, plan) { row throws(CodecError) in
+                rowCount += 1
+                guard failure == nil else { return }
+                let start = rowTexts.count
+                table.describe(row, &writer, into: &rowTexts)
+                var one = Sent(kind: .changedRow, table: table, place: place, rowText: start..<rowTexts.count)
+                if plan.event.hasAfter { find(row, table, before: false, one) }
+                one.kind = .rowEvent
+                try rowEvents.append(row: row.event.rows, of: event, header, plan, into: &statement)
+                appendStatement(one)
+                // With replica_skip_errors, a BINLOG statement can succeed without any change.
+                one.kind = .restoredRow
+                if plan.event.hasBefore { find(row, table, before: true, one) }
+                if batch.isFull { flush() }
+            }
+        }
         if !isSkipped { setForeignKeyChecks(foreignKeys.areMade(for: plan.event)) }
         try rows.forEach(of: event, plan) { row in
             rowCount += 1
             if !isSkipped, failure == nil { undo(row, table) }
         }
+    }
+
+    private func firesTrigger(_ table: UndoTable, _ action: RowsEvent.Action) -> Bool {
+        tables.triggered[TableName(database: table.map.database, table: table.map.table)]?.contains(action.undoingStatement) ?? false
+    }
+
+    /// Appends a query for a row with all the values that it had before the change, or after it.
+    private mutating func find(_ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool, _ one: Sent) {
+        statement.append(utf8: "SELECT 1 FROM \(TableName(database: table.map.database, table: table.map.table).quoted) WHERE ")
+        SQLOutput.writeCondition(
+            on: table.conditionColumns, table.conditionLabels, isFirst: true, before: isBefore, row, table, &writer, into: &statement)
+        SQLOutput.writeCondition(
+            on: table.comparedColumns, table.comparedLabels, isFirst: false, before: isBefore, row, table, &writer, into: &statement)
+        statement.append(" LIMIT 1 FOR UPDATE")
+        appendStatement(one)
+    }
+
+    /// Moves ``statement`` into the batch.
+    private mutating func appendStatement(_ one: Sent) {
+        defer { statement.removeAll(keeping: Self.keptBytes) }
+        guard failure == nil else { return }
+        guard statement.count <= target.maxStatementBytes else { return fail(one, target.statementIsTooLong(statement.count)) }
+        batch.append(statement.unsafeBytes.bytes)
+        sent.append(one)
     }
 
     private mutating func undo(_ row: borrowing RowReader, _ table: UndoTable) {
@@ -138,12 +195,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         let one = Sent(
             kind: .row, table: table, place: place, rowText: start..<rowTexts.count,
             warnings: table.expectedWarnings(of: row) + charsetWarnings)
-        guard statement.count - Self.endBytes <= target.maxStatementBytes else {
-            return fail(one, target.statementIsTooLong(statement.count))
-        }
-        batch.append(UnsafeRawBufferPointer(rebasing: statement.unsafeBytes.dropLast(Self.endBytes)).bytes)
-        statement.removeAll(keeping: Self.keptBytes)
-        sent.append(one)
+        statement.truncate(to: statement.count - Self.endBytes)
+        appendStatement(one)
         if batch.isFull { flush() }
     }
 
@@ -188,7 +241,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private mutating func fail(_ one: Sent, _ error: ToolError) {
         var error = error
         do throws(ToolError) {
-            try target.query("ROLLBACK")
+            // An XA transaction is rolled back when its session ends.
+            if !isInXA { try target.rollBack() }
             if let place = one.place { error = try locate(error, place) }
             failure = withHint(error)
         } catch let other {
@@ -221,7 +275,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         let row = String(
             decoding: UnsafeRawBufferPointer(rebasing: rowTexts.unsafeBytes[one.rowText]), as: UTF8.self)
         switch answer {
-        case .refused(let packet) where one.kind == .row && packet.isConstraintViolation:
+        case .refused(let packet) where [.row, .rowEvent].contains(one.kind) && packet.isConstraintViolation:
             return ToolError(.conflict, file: "", "\(table): the row \(row) cannot be restored: \(packet.message)")
         case .refused(let packet): return target.error(packet)
         case .ok where one.kind == .counting:
@@ -233,6 +287,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 .failure, file: target.connection.endpoint,
                 "\(table): the row \(row) was stored with warnings, and may have other values than before",
                 hint: "check whether its columns still have the same length and character set")
+        case .rows where one.kind == .restoredRow:
+            return ToolError(.conflict, file: "", "\(table): the row \(row) did not get its old values back")
         case .ok, .rows:
             return ToolError(.conflict, file: "", "\(table): there is no row with the values that the change left: \(row)")
         }
@@ -242,11 +298,12 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
 extension MySQLConnection.Answer {
     /// Whether it is the correct answer to a statement.
     fileprivate func isExpected(to sent: ApplyOutput.Sent) -> Bool {
-        guard case .ok(let packet) = self else { return false }
-        switch sent.kind {
-        case .setting: return true
-        case .counting: return packet.affectedRows == 1
-        case .row: return packet.affectedRows == 1 && Int(packet.warnings) == sent.warnings
+        switch (self, sent.kind) {
+        case (.ok, .setting), (.ok, .rowEvent): true
+        case (.ok(let packet), .counting): packet.affectedRows == 1
+        case (.ok(let packet), .row): packet.affectedRows == 1 && Int(packet.warnings) == sent.warnings
+        case (.rows(let found), .changedRow), (.rows(let found), .restoredRow): found.rows.count == 1
+        default: false
         }
     }
 }

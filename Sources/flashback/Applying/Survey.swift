@@ -6,6 +6,10 @@ final class Survey {
     fileprivate(set) var transactionCount: UInt64 = 0
     fileprivate(set) var rowCount: UInt64 = 0
     fileprivate(set) var tables: [TableName: Set<String>] = [:]
+    /// The statements that undo the changes in each table: INSERT, UPDATE or DELETE.
+    fileprivate(set) var statements: [TableName: Set<String>] = [:]
+    /// Whether foreign keys may have changed other rows without row events.
+    fileprivate(set) var mayHideCascades = false
     /// The tables whose columns have no names.
     fileprivate(set) var namelessTables: Set<TableName> = []
     /// A SHA-256 that identifies the changes. It covers the rows, time, server and transaction of each change, from the last change to the
@@ -14,6 +18,17 @@ final class Survey {
 
     /// The identity as text.
     var run: String { identity.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+}
+
+extension RowsEvent.Action {
+    /// The first word of the statement that undoes such a change.
+    var undoingStatement: String {
+        switch self {
+        case .insert: "DELETE"
+        case .update, .partialUpdate: "UPDATE"
+        case .delete: "INSERT"
+        }
+    }
 }
 
 struct TableName: Hashable, Comparable {
@@ -33,6 +48,7 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
     /// Whether rows were read whose GTID event was not read yet. Events are read backwards, so the GTID event comes after the rows.
     private var isUnnamed = false
     private var knownPlan: RowPlan?
+    private var knownAction: RowsEvent.Action?
     private var digested: [UInt8] = []
 
     init(_ survey: Survey) { self.survey = survey }
@@ -51,13 +67,18 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() { survey.rowCount += 1 }
         let map = plan.plan.table
-        if knownPlan !== plan.plan {
+        if plan.event.action != .insert, plan.event.flags.isDisjoint(with: [.noForeignKeyChecks, .showsCascades]) {
+            survey.mayHideCascades = true
+        }
+        if knownPlan !== plan.plan || knownAction != plan.event.action {
             knownPlan = plan.plan
+            knownAction = plan.event.action
             if !UndoTable.knowsNames(of: map) { survey.namelessTables.insert(TableName(database: map.database, table: map.table)) }
             // The server has the table as it is today, so its present names are needed.
             let today = map.renamed
             let name = TableName(database: today.database, table: today.table)
             survey.tables[name, default: []].formUnion(today.columns.compactMap(\.name).filter { !UndoTable.isHidden($0) })
+            survey.statements[name, default: []].insert(plan.event.action.undoingStatement)
         }
         beginPart(.rows)
         digested.append(littleEndian: header.timestamp)

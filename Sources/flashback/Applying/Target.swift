@@ -15,6 +15,9 @@ final class Target {
     /// Whether the server warns of each literal that ``ValueWriter/deprecatedCharsetCount`` counts: newer versions of MySQL do.
     private(set) var warnsOfCharsets = false
 
+    /// The error with which the server has refused the last statement of ``query(_:)``, or a later one of a batch; nil if there is none.
+    private(set) var lastRefusal: ErrorCode?
+
     /// An answer may wait for locks, and a COMMIT or ROLLBACK for many rows.
     private static let answerTimeoutMilliseconds: UInt64 = 24 * 60 * 60 * 1000
     /// The highest `wait_timeout` that MySQL and MariaDB accept.
@@ -43,6 +46,10 @@ final class Target {
             name = credentials.url.withoutPassword
         } catch { throw ToolError(error) }
         try setSession()
+        // The server's defaults could cut the schema short, hide columns of it, or refuse to read it.
+        try query(
+            "SET @@SESSION.sql_select_limit=\(UInt64.max), @@SESSION.sql_big_selects=1 /*!50708 , @@SESSION.max_execution_time=0 */ "
+                + "/*!80030 , @@SESSION.show_gipk_in_create_table_and_information_schema=1 */")
         if !isLogged { try query("SET @@SESSION.sql_log_bin=0") }
         // If a statement fails and thereby ends the transaction, later statements of the batch must not be committed one by one.
         try query("SET @@SESSION.autocommit=0")
@@ -75,7 +82,23 @@ final class Target {
     /// Executes one statement.
     @discardableResult
     func query(_ sql: String) throws(ToolError) -> ResultSet {
-        do { return try connection.query(sql) } catch { throw Self.error(error) }
+        lastRefusal = nil
+        do { return try connection.query(sql) } catch {
+            if case .server(let code) = error.code { lastRefusal = code }
+            throw Self.error(error)
+        }
+    }
+
+    /// Rolls the session's transaction back after an error, and keeps ``lastRefusal``.
+    func rollBack() throws(ToolError) {
+        let refusal = lastRefusal
+        try query("ROLLBACK")
+        lastRefusal = refusal
+    }
+
+    /// The privileges of the user.
+    func grants() throws(ToolError) -> Grants {
+        do { return try Grants(of: connection) } catch { throw Self.error(error) }
     }
 
     /// Executes statements; see ``MySQLConnection/run(_:_:)``.
@@ -85,14 +108,15 @@ final class Target {
 
     /// The error for a statement that the server refused.
     func error(_ packet: ErrorPacket) -> ToolError {
-        Self.error(
+        lastRefusal = packet.code
+        return Self.error(
             ClientError(
                 .server(packet.code), at: connection.endpoint, "the server refuses: \(packet.message) (error \(packet.code.rawValue))"))
     }
 
     func statementIsTooLong(_ byteCount: Int) -> ToolError {
         ToolError(
-            .failure, file: connection.endpoint, "a statement of \(byteCount) bytes is larger than the server accepts",
+            .failure, file: connection.endpoint, "a statement of \(byteCount) bytes is larger than the server's max_allowed_packet",
             hint: "raise max_allowed_packet there, and run the same command again")
     }
 

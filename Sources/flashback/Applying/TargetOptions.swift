@@ -25,12 +25,19 @@ struct TargetOptions: ParsableArguments {
                 + "kingbus_flashback_local."))
     var disableLogBin = false
 
+    @Flag(
+        help: ArgumentHelp(
+            "With --apply, --disable-log-bin and --gtid: undo the last transactions of a MySQL server also if they have triggers, or prepare "
+                + "or end XA transactions. A node does this for a former primary."))
+    var rewind = false
+
     /// The server's URL.
     var url: String? { apply ?? verify }
 
     func validate() throws {
         guard !dryRun || apply != nil else { throw ValidationError("--dry-run is only for --apply") }
         guard !disableLogBin || apply != nil else { throw ValidationError("--disable-log-bin is only for --apply") }
+        guard !rewind || disableLogBin && !dryRun else { throw ValidationError("--rewind needs --disable-log-bin, and has no --dry-run") }
         guard apply == nil || verify == nil else { throw ValidationError("--apply and --verify cannot be combined") }
         guard let url else { return }
         do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }

@@ -29,7 +29,6 @@ extension Undo {
             return []
         }
         let tables = try TargetTables(survey.tables, on: target, changes: true)
-        for warning in tables.warnings { tell(.warning, warning) }
         guard tables.obstacles.isEmpty else { return tables.obstacles }
         if plan.undoneCount > 0 {
             tell(

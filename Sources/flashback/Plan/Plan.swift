@@ -17,6 +17,18 @@ struct Plan {
     var laterChange: String?
     /// The changes of tables.
     var history: TableHistory?
+    /// For a ``Rewind``: the XIDs of the transactions that are selected, prepared, and not ended.
+    var preparedXA: [String] = []
+    /// For a ``Rewind``: the XA transactions whose end is selected, and whose XA PREPARE is not.
+    var endedXA: [EndedXA] = []
+
+    struct EndedXA: Hashable {
+        /// As in statements: `X'6b',X'',1`.
+        var xid: String
+        /// The GTID of the XA PREPARE, and the input that has it.
+        var gtid: GTID
+        var path: String
+    }
 }
 
 /// An input of the preflight.

@@ -41,7 +41,8 @@ extension Planner {
         // If the table does not exist any more, the statements that removed it are judged.
         case .former(nil): return nil
         case .same(let description), .former(let description?):
-            guard let triggers = description.triggers else {
+            // A rewind asks the server for triggers, and avoids them.
+            guard let triggers = options.rewinds ? [] : description.triggers else {
                 return Obstacle(
                     reason: "the user of \(schema.source) may not see whether \(name) has triggers; grant TRIGGER", needsSchema: true)
             }

@@ -64,7 +64,7 @@ extension Preflight {
             xid: xid, gtid: transaction.gtid, mariaDBGTID: transaction.mariaDBGTID, input: input, format: planner.format,
             events: transaction.begin..<end, isWanted: !transaction.isKept, isLater: !planner.undone.isEmpty)
         input.retain()
-        guard ending == .prepared else { return xa.committed = (run, run.isWanted, nil) }
+        guard ending == .prepared, !options.commitsPreparedXA else { return xa.committed = (run, run.isWanted, nil) }
         guard xa.prepared.count + xa.undecided.count < Self.maxPreparedXA else {
             throw CodecError(.unsupported, at: 0, "more than \(Self.maxPreparedXA) XA transactions are prepared and not decided")
         }
@@ -80,7 +80,7 @@ extension Preflight {
         let isKept = planner.transaction.isKept
         guard let run = xa.prepared.removeValue(forKey: xid) else {
             // After an XA ROLLBACK there is nothing to undo, unless the transaction continues in the cluster.
-            guard !isKept, isCommitted || options.mustBeTail else { return }
+            guard !isKept, isCommitted || options.mustBeTail || options.rewinds else { return }
             return planner.block(
                 at: offset, input,
                 "the XA transaction \(Self.shown(xid)) ends here, but its changes, which are at its XA PREPARE, were not read: name the "
@@ -91,6 +91,9 @@ extension Preflight {
                 at: offset, input,
                 "the cluster has the XA transaction \(Self.shown(xid)) prepared, and it ends here: it cannot be made prepared again")
             return run.input.release()
+        }
+        if options.rewinds, !isKept, !run.isWanted, let gtid = run.gtid {
+            planner.plan.endedXA.append(Plan.EndedXA(xid: Self.shown(xid), gtid: gtid, path: run.input.path))
         }
         guard isCommitted else { return run.input.release() }
         xa.committed = (run, wants(run), run.isWanted ? reasonToKeep(run, header, at: offset) : nil)
@@ -136,6 +139,10 @@ extension Preflight {
     mutating func judgeUndecidedXA() throws(ToolError) {
         let undecided = (xa.undecided + xa.prepared.values).filter { $0.isWanted || $0.isLater }
         for run in undecided.sorted(by: { $0.order < $1.order }) {
+            if options.rewinds, run.isWanted {
+                planner.plan.preparedXA.append(Self.shown(run.xid))
+                continue
+            }
             let blockerCount = planner.verdict.blockerCount
             try judge(run, isWanted: run.isWanted)
             guard run.isWanted else { continue }

@@ -3,138 +3,164 @@ import Foundation
 import Logging
 import MySQLClient
 
-/// Undoes the transactions that only a former primary has: saves them as binlog files, and runs `flashback` to undo them on the server.
+/// Undoes the transactions that only a former primary has: saves them as binlog files, and runs `flashback --rewind` on the server.
 ///
-/// `flashback` does not write to the server's binary log. So the server's GTID set has the same surplus afterwards, and the task can be repeated:
-/// `flashback` stores on the server which transactions are undone.
+/// The undoing is not written to the server's binary log. So the server's GTID set has the same surplus afterwards, and the task can be repeated:
+/// ``UndoProgress`` shows what is undone. The exception is an XA transaction that is prepared again. It gets a GTID of ``ownSource``, which becomes
+/// a new surplus that needs no undoing.
 struct SurplusUndoing {
-    /// Where `flashback` keeps its progress. It is removed once the cluster knows that everything is undone.
-    static let progressDatabase = "kingbus_flashback_local"
+    /// The UUID of the transactions that the undoing itself commits.
+    static let ownSource = SourceID.rewind
 
-    /// A larger surplus is left to a person: its copy could fill the node's disk.
-    private static let maxBytes = 1 << 30
-    private static let chunkBytes = 1 << 20
-    private static let flashbackMilliseconds: UInt64 = 120_000
-    /// Exit codes of `flashback` after which another attempt is useless: the changes cannot be undone, `flashback` cannot find out whether they can,
-    /// or the rows have changed.
-    private static let finalCodes: Set<Int32> = [3, 4, 5]
+    private static let flashbackMinutes: UInt64 = 30
 
     private let target: ServerTarget
     private let wanted: GTIDSet
+    private let hold: HoldReason
 
     /// - Parameter wanted: the transactions to undo. Those that the server does not have are left out.
     init(_ wanted: GTIDSet, at target: ServerTarget) {
         self.target = target
         self.wanted = wanted
+        hold = HoldReason(server: target.name)
     }
 
+    /// Succeeds only if all wanted transactions that the server has are undone.
     func run() throws(ServerTaskError) {
-        var session = try ServerSession(at: target)
-        let surplus = try session.gtidSet("gtid_executed").intersection(wanted)
-        guard let first = surplus.entries.first, let number = first.ranges.first?.lowerBound else { return }
+        let session = try connect()
+        let executed = try session.gtidSet("gtid_executed")
+        let own = executed.committed(at: "\(Self.ownSource)")
+        let surplus = executed.intersection(wanted).subtracting(own)
+        guard !surplus.isEmpty else { return }
         let purged = surplus.intersection(try session.gtidSet("gtid_purged"))
-        guard purged.isEmpty else {
-            throw ServerTaskError(
-                reason: "its binary log no longer has transactions that only it has: \(purged). Copy another server's data to it",
-                needsPerson: true)
-        }
+        guard purged.isEmpty else { throw hold.needsCopy("its binary log no longer has \(purged)", savedAt: nil) }
         // No client may read what is about to disappear.
         try session.run("SET GLOBAL offline_mode = ON")
-        // An earlier leader's flashback may still have locks there.
-        try session.endOthers()
-        // The server may have another surplus later. So the folder's name contains the first GTID.
-        let folder = "\(target.tools.folder)/\(target.name)-\(first.source)-\(number)"
-        let files = try save(surplus, to: folder)
-        // Ordinary clients still cannot write.
-        try session.run("SET GLOBAL read_only = ON")
-        try session.run("SET GLOBAL super_read_only = OFF")
-        let failure = undo(surplus, files, in: folder)
-        // MySQL may have closed the first session, because it was idle for too long.
-        session = try ServerSession(at: target)
-        try session.run("SET GLOBAL super_read_only = ON")
-        if let failure { throw failure }
-        target.tools.logger.notice(
-            "\(target.name): \(surplus.count) transactions that only it had are undone, and saved \(target.tools.place(of: folder))")
+        let parts = try UndoProgress(session: session).parts()
+        let begun = parts.reduce(GTIDSet()) { $0.union($1.gtids) }
+        let known = surplus.union(begun).union(own)
+        for part in parts where !part.isUndone {
+            guard part.gtids.isSubset(of: surplus) else {
+                throw hold.needsCopy("the undoing of \(part.gtids) was begun there, and cannot be finished", savedAt: nil)
+            }
+            try undo(part, SurplusCopy(of: part.gtids, at: target), besides: known)
+        }
+        if case let rest = surplus.subtracting(begun), !rest.isEmpty {
+            let part = UndoProgress.Part(number: parts.count + 1, gtids: rest)
+            let copy = try SurplusCopy(of: rest, at: target)
+            if copy.outline.firstChange != nil {
+                guard parts.isEmpty else { try holdForLaterWrites(part, copy) }
+                try undo(part, copy, besides: known)
+            }
+        }
+        let now = try connect().gtidSet("gtid_executed")
+        let written = now.subtracting(executed).subtracting(now.committed(at: "\(Self.ownSource)"))
+        if !written.isEmpty { target.tools.logger.warning("\(target.name): somebody wrote there during the undoing: \(written)") }
     }
 
-    // MARK: - The copy
+    /// A new session. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
+    private func connect() throws(ServerTaskError) -> ServerSession {
+        let session = try ServerSession(at: target)
+        try session.run("SET SESSION autocommit = ON, sql_select_limit = \(UInt64.max), sql_big_selects = ON, max_execution_time = 0")
+        return session
+    }
 
-    /// - Returns: the paths of the files.
-    private func save(_ surplus: GTIDSet, to folder: String) throws(ServerTaskError) -> [String] {
-        do {
-            try FileManager.default.createDirectory(
-                atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
-            let binlog = try ServerBinlog(
-                at: target.url, password: target.password, wanted: .init(included: surplus), follows: false, stopper: target.tools.stopper)
-            let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.chunkBytes, alignment: 16)
-            defer { buffer.deallocate() }
-            var files: [String] = []
-            var byteCount = 0
-            while try binlog.nextFile() != nil {
-                // Do not use the server's names of its files: such a name could lead out of the folder.
-                let path = "\(folder)/surplus.\(String(1_000_001 + files.count).dropFirst())"
-                _ = FileManager.default.createFile(atPath: path, contents: nil, attributes: [.posixPermissions: 0o640])
-                let file = try FileHandle(forWritingTo: URL(filePath: path))
-                while case let count = try binlog.read(into: buffer), count > 0 {
-                    byteCount += count
-                    guard byteCount <= Self.maxBytes else {
-                        throw ServerTaskError(
-                            reason: "the transactions that only it has are too large to be saved here. Copy another server's data to it",
-                            needsPerson: true)
-                    }
-                    try file.write(contentsOf: Data(buffer[..<count]))
-                }
-                try file.synchronize()
-                try file.close()
-                files.append(path)
-            }
-            return files
-        } catch let error as ServerTaskError {
-            throw error
-        } catch let error as ClientError {
-            throw ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
-        } catch {
-            throw ServerTaskError(
-                reason: "what only it has cannot be saved \(target.tools.place(of: folder)): \(error.localizedDescription)")
+    /// Leaves it to a person whether transactions are undone that were written after the undoing had begun. The next run undoes them.
+    ///
+    /// They are then undone in another order than they were made. That is still exact: each step removes a row only if all its columns are as a change
+    /// left them, and adds the row that was there before. So any order that succeeds leads to the same rows. This does not hold for XA statements.
+    private func holdForLaterWrites(_ part: UndoProgress.Part, _ copy: SurplusCopy) throws(ServerTaskError) -> Never {
+        guard !copy.outline.hasXA else {
+            throw hold.needsCopy("somebody ran XA statements there after the undoing had begun: \(part.gtids)", savedAt: copy.place)
         }
+        _ = try writingExclusively { session throws(ServerTaskError) in
+            try UndoProgress(session: session).store(part)
+            return nil
+        }
+        throw hold.wasWritten("\(part.gtids)", savedAt: copy.place)
+    }
+
+    /// - Parameter known: the transactions that may follow the part in the server's binlog.
+    private func undo(_ part: UndoProgress.Part, _ saved: SurplusCopy, besides known: GTIDSet) throws(ServerTaskError) {
+        var copy = saved
+        // A later transaction may have written the same values into the same row. Nothing in the rows would show that.
+        if let later = try copy.laterChange(besides: known) {
+            throw hold.needsCopy("the transaction \(later) came after it there, and may depend on it", savedAt: copy.place)
+        }
+        if !copy.outline.endedXIDs.isEmpty {
+            let files = try connect().run("SHOW BINARY LOGS")
+            if let xid = try copy.addPreparedXA(from: files.rows.indices.compactMap { files.text(row: $0, column: 0) }) {
+                throw hold.needsCopy(
+                    "it ends the XA transaction \(xid), and its binary log no longer has the XA PREPARE", savedAt: copy.place)
+            }
+        }
+        let refusal = try writingExclusively { [copy] session throws(ServerTaskError) in
+            let lines = try session.run("SHOW GRANTS")
+            let grants = Grants(lines.rows.indices.compactMap { lines.text(row: $0, column: 0) })
+            if let statement = grants.statement(for: UndoProgress.privileges, database: UndoProgress.database) {
+                return RewindRefusal(.privilege, statement)
+            }
+            try UndoProgress(session: session).store(part)
+            if let refusal = try rewind(copy) { return refusal }
+            let next = try connect()
+            try next.run("SET SESSION sql_log_bin = OFF, transaction_read_only = OFF")
+            try UndoProgress(session: next).store(UndoProgress.Part(number: part.number, gtids: part.gtids, isUndone: true))
+            return nil
+        }
+        if let refusal { throw hold.refused(refusal, savedAt: copy.place) }
+        target.tools.logger.notice("\(target.name): \(part.gtids.count) transactions that only it had are undone, and saved \(copy.place)")
+    }
+
+    /// Runs `body` with ``ExclusiveWrites``, and makes the server read-only again, also after a failure.
+    private func writingExclusively(
+        _ body: (ServerSession) throws(ServerTaskError) -> RewindRefusal?
+    ) throws(ServerTaskError) -> RewindRefusal? {
+        let result: Result<RewindRefusal?, ServerTaskError>
+        do throws(ServerTaskError) {
+            let session = try connect()
+            try ExclusiveWrites(session: session).begin()
+            result = .success(try body(session))
+        } catch { result = .failure(error) }
+        try ExclusiveWrites(session: connect()).end(keepsEventsOff: (try? result.get())?.kind == .privilege)
+        return try result.get()
     }
 
     // MARK: - flashback
 
-    private func undo(_ surplus: GTIDSet, _ files: [String], in folder: String) -> ServerTaskError? {
+    /// - Returns: nil if everything is undone.
+    /// - Throws: if another attempt may succeed.
+    private func rewind(_ copy: SurplusCopy) throws(ServerTaskError) -> RewindRefusal? {
         var url = target.url
         url.path = ""
         // Each run replaces the file. It lists what cannot be undone. `flashback` limits the number of these lines.
-        let output = "\(folder)/flashback.log"
+        let output = "\(copy.folder)/flashback.log"
         try? FileManager.default.removeItem(atPath: output)
         let program = ChildProgram(
             name: "flashback",
             arguments: [
-                "--apply", url.withoutPassword, "--disable-log-bin", "--temp-dir", folder, "--log-level", "error", "--gtid", "\(surplus)",
-            ] + files,
+                "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.folder, "--log-level", "error",
+                "--gtid",
+                "\(copy.gtids)",
+            ] + copy.files,
             environment: ["MYSQL_PWD": target.password.withBytes { String(decoding: $0, as: UTF8.self) }], output: output)
+        let milliseconds = Self.flashbackMinutes * 60_000
+        let deadline = MonotonicTime.inMilliseconds(milliseconds)
         let code: Int32?
-        do { code = try program.run(within: Self.flashbackMilliseconds, stopper: target.tools.stopper) } catch {
-            return ServerTaskError(reason: error.description)
+        do { code = try program.run(within: milliseconds, stopper: target.tools.stopper) } catch {
+            throw ServerTaskError(reason: error.description)
         }
         let lines = ((try? String(contentsOfFile: output, encoding: .utf8)) ?? "").split(separator: "\n")
         for line in lines.prefix(20) { target.tools.logger.warning("\(target.name): \(line)") }
         if lines.isEmpty { try? FileManager.default.removeItem(atPath: output) }
         guard code != 0 else { return nil }
-        guard let code else {
-            return target.tools.stopper.isStopped
-                ? ServerTaskError(reason: "the node stops")
-                : ServerTaskError(
-                    reason: "flashback needs more than \(Self.flashbackMilliseconds / 1000) s to undo what only it has. That is saved "
-                        + "\(target.tools.place(of: folder)). To continue, run kingbus-ctl servers rejoin \(target.name)", needsPerson: true
-                )
+        if let refusal = lines.last.flatMap({ RewindRefusal(line: $0) }) { return refusal }
+        if let code { throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(lines.last ?? "no reason")") }
+        guard MonotonicTime.now < deadline else {
+            throw ServerTaskError(
+                reason: "the undoing of what only it has needs more than \(Self.flashbackMinutes) minutes. That is saved \(copy.place). To "
+                    + "continue, run kingbus-ctl servers rejoin \(target.name)", needsPerson: true)
         }
-        let reason = lines.first.map { LineLogHandler.onOneLine(String($0), upTo: 300) } ?? "no reason"
-        guard Self.finalCodes.contains(code) else { return ServerTaskError(reason: "flashback ended with exit code \(code): \(reason)") }
-        return ServerTaskError(
-            reason:
-                "what only it has cannot be undone: \(reason). It is saved \(target.tools.place(of: folder)). Copy another server's data to it",
-            needsPerson: true)
+        throw ServerTaskError(reason: "the undoing was interrupted")
     }
 }
 

@@ -1,16 +1,58 @@
 import Common
 
-extension ServerSession {
-    /// Removes the progress that `flashback` has stored there. It is needed until the log says that everything is undone.
-    func removeUndoProgress() throws(ServerTaskError) {
-        let name = SurplusUndoing.progressDatabase
-        if try !run("SHOW DATABASES LIKE '\(name)'").rows.isEmpty {
-            try run("SET SESSION sql_log_bin = OFF")
-            try run("SET GLOBAL read_only = ON")
-            try run("SET GLOBAL super_read_only = OFF")
-            try run("DROP DATABASE IF EXISTS \(name)")
+/// The sets of transactions whose undoing was begun at a server. They are stored there, beside the progress of `flashback`.
+///
+/// `flashback` can continue a run only if it gets the same set again. With a larger one, it would undo some transactions twice.
+struct UndoProgress {
+    static let database = "kingbus_flashback_local"
+    /// The privileges that the node and `flashback` need in that database.
+    static let privileges = ["SELECT", "INSERT", "UPDATE", "CREATE", "DROP"]
+    private static let table = "\(database).surplus"
+
+    /// One set.
+    struct Part: Hashable {
+        /// Counts from 1, in the order in which the parts are undone.
+        var number: Int
+        var gtids: GTIDSet
+        var isUndone = false
+    }
+
+    let session: ServerSession
+
+    func parts() throws(ServerTaskError) -> [Part] {
+        let tables = try session.run(
+            "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = '\(Self.database)' AND TABLE_NAME = 'surplus'")
+        guard !tables.rows.isEmpty else { return [] }
+        let rows = try session.run("SELECT number, gtids, is_undone FROM \(Self.table) ORDER BY number")
+        return try rows.rows.indices.map { row throws(ServerTaskError) in
+            guard let number = rows.text(row: row, column: 0).flatMap({ Int($0) }),
+                let gtids = try? GTIDSet(parsing: rows.text(row: row, column: 1) ?? "")
+            else { throw ServerTaskError(reason: "the table \(Self.table) there cannot be read") }
+            return Part(number: number, gtids: gtids, isUndone: rows.text(row: row, column: 2) == "1")
         }
-        // An earlier node may have died while `super_read_only` was off.
-        try run("SET GLOBAL super_read_only = ON")
+    }
+
+    /// Stores a part. The session must have ``ExclusiveWrites``.
+    func store(_ part: Part) throws(ServerTaskError) {
+        try session.run("CREATE DATABASE IF NOT EXISTS \(Self.database)")
+        try session.run(
+            "CREATE TABLE IF NOT EXISTS \(Self.table) (number INT PRIMARY KEY, gtids LONGTEXT CHARACTER SET ascii NOT NULL, "
+                + "is_undone BOOL NOT NULL) ENGINE = InnoDB")
+        try session.run(
+            "INSERT INTO \(Self.table) VALUES (\(part.number), '\(part.gtids)', \(part.isUndone)) "
+                + "ON DUPLICATE KEY UPDATE is_undone = \(part.isUndone)")
+    }
+}
+
+extension ServerSession {
+    /// Removes the progress of the undoing. It is needed until the log says that everything is undone.
+    func removeUndoProgress() throws(ServerTaskError) {
+        let writes = ExclusiveWrites(session: self)
+        if try !run("SHOW DATABASES LIKE '\(UndoProgress.database)'").rows.isEmpty {
+            try writes.begin()
+            try run("DROP DATABASE IF EXISTS \(UndoProgress.database)")
+        }
+        // An earlier node may have died before it did this.
+        try writes.end()
     }
 }

@@ -1,0 +1,49 @@
+import MySQLClient
+
+/// The reasons for which the undoing leaves a former primary to a person. Each says what to do.
+///
+/// In all functions, `place` completes "it is saved …", and is nil if the transactions are not saved.
+struct HoldReason {
+    /// The name of the server.
+    let server: String
+
+    private var rejoin: String { "run kingbus-ctl servers rejoin \(server)" }
+    private var copy: String { "Give it a new copy of another server's data, and then \(rejoin)" }
+
+    func refused(_ refusal: RewindRefusal, savedAt place: String) -> ServerTaskError {
+        switch refusal.kind {
+        case .transaction:
+            hold(
+                refusal.reason, place,
+                "\(copy). After a crash, kingbus-ctl servers trim avoids such a copy if it runs before MySQL starts again")
+        case .data: needsCopy(refusal.reason, savedAt: place)
+        case .other: failed(refusal.reason, savedAt: place)
+        case .privilege:
+            // The server does not replicate. A GRANT in its own binlog would be one more transaction that cannot be undone.
+            hold(
+                "its user lacks a privilege", place,
+                "Run \(refusal.reason) on the primary. On \(server), run: SET GLOBAL super_read_only = OFF; SET SESSION sql_log_bin = OFF; "
+                    + "\(refusal.reason); SET GLOBAL super_read_only = ON. Then \(rejoin)")
+        }
+    }
+
+    /// Only a copy of the data helps.
+    func needsCopy(_ cause: String, savedAt place: String?) -> ServerTaskError { hold(cause, place, copy) }
+
+    /// A person may be able to remove the cause.
+    func failed(_ cause: String, savedAt place: String?) -> ServerTaskError {
+        hold(cause, place, "Remove the cause, and \(rejoin). If that is not possible: \(copy)")
+    }
+
+    /// Commits do not wait for an ACK during the undoing. So their clients were told that they are done.
+    func wasWritten(_ gtids: String, savedAt place: String) -> ServerTaskError {
+        ServerTaskError(
+            reason: "somebody wrote to it after its undoing had begun, and these commits were reported as done: \(gtids). They are saved "
+                + "\(place). Repeat on the primary what is needed. To undo them, \(rejoin)", needsPerson: true)
+    }
+
+    private func hold(_ cause: String, _ place: String?, _ advice: String) -> ServerTaskError {
+        ServerTaskError(
+            reason: "what only it has cannot be undone: \(cause). \(place.map { "It is saved \($0). " } ?? "")\(advice)", needsPerson: true)
+    }
+}

@@ -1,0 +1,135 @@
+import Common
+import Foundation
+import MySQLClient
+
+/// Transactions that only a former primary has, saved as binlog files on this node.
+struct SurplusCopy {
+    /// A larger surplus is left to a person: its copy could fill the node's disk.
+    private static let maxBytes = 1 << 30
+    private static let chunkBytes = 1 << 20
+
+    let gtids: GTIDSet
+    let folder: String
+    private(set) var files: [String] = []
+    private(set) var outline = SurplusOutline()
+    private let target: ServerTarget
+
+    /// Saves the transactions, and replaces an earlier copy of them.
+    init(of gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) {
+        self.gtids = gtids
+        self.target = target
+        // The server may have another surplus later. So the folder's name contains the first GTID.
+        let first = gtids.entries.first.flatMap { entry in entry.ranges.first.flatMap { GTID(tsid: entry.tsid, number: $0.lowerBound) } }
+        folder = "\(target.tools.folder)/\(target.name)-\(first.map { "\($0)".replacing(":", with: "-") } ?? "")"
+        do {
+            let names = try save(gtids)
+            var outline = SurplusOutline()
+            for (path, name) in zip(files, names) {
+                let file = try FileHandle(forReadingFrom: URL(filePath: path))
+                defer { try? file.close() }
+                var reader = OutlineReader { buffer in try file.read(upToCount: buffer.count)?.copyBytes(to: buffer) ?? 0 }
+                try reader.forEach { transaction in
+                    outline.take(transaction, in: name)
+                    return true
+                }
+            }
+            self.outline = outline
+        } catch { throw failure(error) }
+    }
+
+    /// Completes "it is saved …".
+    var place: String { target.tools.place(of: folder) }
+
+    /// The first transaction in the server's binlog that changes data after the first change of this copy; nil if there is none.
+    ///
+    /// - Parameter ignored: transactions that do not count.
+    func laterChange(besides ignored: GTIDSet) throws(ServerTaskError) -> GTID? {
+        guard let start = outline.firstChange else { return nil }
+        var found: GTID?
+        do {
+            let stream = try dump(start.file, from: start.offset)
+            while found == nil, try stream.nextFile() != nil {
+                var reader = OutlineReader(read: stream.read)
+                try reader.forEach { transaction in
+                    if transaction.changesData, !ignored.contains(transaction.gtid) { found = transaction.gtid }
+                    return found == nil
+                }
+            }
+        } catch { throw failure(error) }
+        return found
+    }
+
+    /// Adds the XA PREPARE of each XA transaction that the saved transactions end. It has the rows.
+    ///
+    /// - Parameter names: the server's binlog files, the oldest one first.
+    /// - Returns: the XID of a transaction whose XA PREPARE the server no longer has; nil if all are saved.
+    mutating func addPreparedXA(from names: [String]) throws(ServerTaskError) -> String? {
+        guard let end = outline.firstChange, !outline.endedXIDs.isEmpty, let last = names.firstIndex(of: end.file) else { return nil }
+        var prepared: [[UInt8]: GTID] = [:]
+        do {
+            for name in names[...last].reversed() where prepared.count < outline.endedXIDs.count {
+                let stream = try dump(name, from: UInt64(BinlogMagic.plain.count))
+                _ = try stream.nextFile()
+                // An XID can be used again. Its last use before the surplus counts.
+                var inFile: [[UInt8]: GTID] = [:]
+                var reader = OutlineReader(read: stream.read)
+                try reader.forEach { transaction in
+                    guard name != end.file || transaction.offset < end.offset else { return false }
+                    if case .start(let xid) = transaction.xa, outline.endedXIDs.contains(xid) { inFile[xid] = transaction.gtid }
+                    return true
+                }
+                prepared.merge(inFile) { newer, _ in newer }
+            }
+            if let missing = outline.endedXIDs.first(where: { prepared[$0] == nil }) { return String(decoding: missing, as: UTF8.self) }
+            _ = try save(prepared.values.reduce(into: gtids) { $0.insert($1) })
+        } catch { throw failure(error) }
+        return nil
+    }
+
+    private func dump(_ file: String, from offset: UInt64) throws(ClientError) -> DumpStream {
+        let connection = try MySQLConnection(to: target.url, password: target.password)
+        target.tools.stopper.watch(connection)
+        return try DumpStream(DumpRequest(.file(file, position: offset), follows: false), on: connection)
+    }
+
+    /// - Returns: the server's name of each file.
+    private mutating func save(_ wanted: GTIDSet) throws -> [String] {
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
+        let binlog = try ServerBinlog(
+            at: target.url, password: target.password, wanted: .init(included: wanted), follows: false, stopper: target.tools.stopper)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.chunkBytes, alignment: 16)
+        defer { buffer.deallocate() }
+        files = []
+        var names: [String] = []
+        var byteCount = 0
+        while let name = try binlog.nextFile()?.file {
+            // Do not use the server's names of its files: such a name could lead out of the folder.
+            let path = "\(folder)/surplus.\(String(1_000_001 + files.count).dropFirst())"
+            _ = FileManager.default.createFile(atPath: path, contents: nil, attributes: [.posixPermissions: 0o640])
+            let file = try FileHandle(forWritingTo: URL(filePath: path))
+            while case let count = try binlog.read(into: buffer), count > 0 {
+                byteCount += count
+                guard byteCount <= Self.maxBytes else {
+                    throw HoldReason(server: target.name).needsCopy("it is larger than \(Self.maxBytes >> 30) GiB", savedAt: nil)
+                }
+                try file.write(contentsOf: Data(buffer[..<count]))
+            }
+            try file.synchronize()
+            try file.close()
+            files.append(path)
+            names.append(name)
+        }
+        return names
+    }
+
+    private func failure(_ error: any Error) -> ServerTaskError {
+        switch error {
+        case let error as ServerTaskError: error
+        case let error as ClientError where error.code == .server(.fatalErrorReadingBinlog):
+            HoldReason(server: target.name).failed("its binary log cannot be read: \(error.reason)", savedAt: nil)
+        case let error as ClientError: ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
+        case let error as CodecError: HoldReason(server: target.name).needsCopy("its binary log is damaged: \(error.reason)", savedAt: nil)
+        default: ServerTaskError(reason: "what only it has cannot be saved \(place): \(error.localizedDescription)")
+        }
+    }
+}
