@@ -35,7 +35,7 @@ final class FailoverServers: Sendable {
     }
 
     /// The privileges that the manual asks for, and no others.
-    private static let grants = """
+    static let grants = """
         GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN,
         REPLICATION_SLAVE_ADMIN, SYSTEM_USER ON *.* TO kingbus;
         GRANT SELECT ON performance_schema.* TO kingbus;

@@ -29,10 +29,11 @@ final class NodeCluster: Sendable {
     /// Prepares the nodes without starting them.
     ///
     /// - Parameters:
+    ///   - count: how many of the three nodes there are.
     ///   - ownFlags: more flags for the node of this name.
     ///   - environment: environment variables for the node of this name, in addition to those of the tests.
     init(
-        upstreamPort: Int?, as account: MySQLServer.Account = MySQLServer.Account(), flags: [String] = [],
+        count: Int = names.count, upstreamPort: Int?, as account: MySQLServer.Account = MySQLServer.Account(), flags: [String] = [],
         ownFlags: (String) -> [String] = { _ in [] }, environment: (String) -> [String: String?] = { _ in [:] }
     ) throws {
         folder = try TemporaryFolder("cluster")
@@ -40,7 +41,7 @@ final class NodeCluster: Sendable {
         let secret = try folder.write(key + "\n", to: "secret")
         guard chmod(secret, 0o600) == 0 else { throw CommandFailed(description: "\(secret) cannot be made private") }
         secretFile = secret
-        let ports = Self.names.map { _ in FreePort.next() }
+        let ports = Self.names.prefix(count).map { _ in FreePort.next() }
         let initialCluster = zip(Self.names, ports).map { "\($0)=127.0.0.1:\($1)" }.joined(separator: ",")
         nodes = try zip(Self.names, ports).map { name, port in
             try NodeProcess(

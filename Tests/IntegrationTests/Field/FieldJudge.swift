@@ -1,0 +1,126 @@
+/// A broken promise.
+struct Violation: Error, CustomStringConvertible {
+    enum Kind: String, Sendable {
+        case lost = "a reported commit is on no server"
+        case missing = "healthy, but a server lacks a reported commit"
+        case different = "healthy, but the rows differ"
+        case writable = "healthy, but not exactly one server is writable"
+        case noCommit = "healthy, but no commit ends"
+        case silent = "healthy, but a server does not answer"
+        case unannounced = "healthy before the fault, but writes do not come back without a person"
+        case stuck = "the hints do not lead back to healthy"
+        case refused = "the hints of a refusal do not help"
+        case crash = "a node has ended by itself"
+    }
+
+    var kind: Kind
+    var evidence: String
+
+    var description: String { "\(kind.rawValue): \(evidence)" }
+}
+
+/// Checks, with SQL only, what a healthy status promises. A judge is for one period of health, in which the clients pause.
+struct FieldJudge {
+    private let site: FieldSite
+    private let clients: FieldClients
+    private let began = ContinuousClock.now
+    /// The states that the primary had in this period. An event changes it all the time, so a replica may have an earlier one.
+    private var primaryStates: Set<[[String]]> = []
+
+    init(_ site: FieldSite, _ clients: FieldClients) {
+        self.site = site
+        self.clients = clients
+    }
+
+    /// What is wrong at this moment; nil if nothing is. A replica may only be behind, so the caller asks again for a while.
+    mutating func objection() async -> Violation? {
+        do {
+            guard let primary = try await site.primary() else { return Violation(kind: .writable, evidence: "no primary is named") }
+            guard clients.servers(reportingAfter: began).contains(primary) else {
+                if !clients.isCrowded(primary) { clients.send(to: primary) }
+                return Violation(kind: .noCommit, evidence: "at \(primary)")
+            }
+            if let violation = try await checkWritable(primary) { return violation }
+            try await finishPrepared(at: primary)
+            let reported = clients.reported
+            for name in site.names {
+                let missing = try await Self.missing(reported, at: name, of: site)
+                if !missing.isEmpty { return Violation(kind: .missing, evidence: "\(name) lacks \(Self.list(missing, reported))") }
+            }
+            return try await compareRows(with: primary)
+        } catch { return Violation(kind: .silent, evidence: "\(error)") }
+    }
+
+    private func checkWritable(_ primary: String) async throws -> Violation? {
+        for name in site.names {
+            let isWritable = try await site.run("SELECT @@read_only", on: name, within: .seconds(10)) == [["0"]]
+            let probe = try await site.get("/v1/servers/\(name)/primary").status
+            if isWritable != (name == primary) || isWritable != (probe == 200) {
+                return Violation(kind: .writable, evidence: "\(primary) is the primary; \(name): writable \(isWritable), /primary \(probe)")
+            }
+        }
+        return nil
+    }
+
+    /// Commits the XA transactions whose clients have lost their connection, as a transaction manager does.
+    private func finishPrepared(at primary: String) async throws {
+        guard !clients.waits(at: primary) else { return }
+        for row in try await site.run("XA RECOVER", on: primary, within: .seconds(10)) {
+            try await site.run("XA COMMIT '\(row[3])'", on: primary, within: .seconds(10))
+        }
+    }
+
+    private mutating func compareRows(with primary: String) async throws -> Violation? {
+        let own = try await state(of: primary)
+        primaryStates.insert(own)
+        for name in site.names where name != primary {
+            let state = try await state(of: name)
+            guard !primaryStates.contains(state) else { continue }
+            let tables = Set(Set(state).symmetricDifference(own).map { $0.count == 2 ? $0[0] : "prepared XA transactions" })
+            return Violation(kind: .different, evidence: "\(name) and the primary \(primary) differ in \(tables.sorted())")
+        }
+        return nil
+    }
+
+    /// A digest of each table, and the prepared XA transactions. CHECKSUM TABLE would also see how a JSON value is stored.
+    private func state(of name: String) async throws -> [[String]] {
+        let digests = FieldWorkload.tables.map { table, columns in
+            "SELECT '\(table)', CONCAT(COUNT(*), ' ', IFNULL(SUM(CRC32(CONCAT_WS(' ', \(columns)))), 0)) FROM \(table)"
+        }
+        let rows = try await site.run((digests + ["XA RECOVER"]).joined(separator: "; "), on: name, within: .seconds(10))
+        return rows.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+
+    // MARK: - Reported commits
+
+    /// The numbers in one ledger of a server.
+    static func numbers(in ledger: String, at name: String, of site: FieldSite) async throws -> Set<Int> {
+        do {
+            return Set(try await site.run("SELECT id FROM \(ledger)", on: name, within: .seconds(10)).compactMap { Int($0[0]) })
+        } catch let error as CommandFailed where error.description.contains("42S02") {
+            // The table does not exist.
+            return []
+        }
+    }
+
+    private static func missing(_ reported: [Int: String], at name: String, of site: FieldSite) async throws -> Set<Int> {
+        var missing: Set<Int> = []
+        for ledger in FieldWorkload.ledgers {
+            missing.formUnion(Set(reported.keys).subtracting(try await numbers(in: ledger, at: name, of: site)))
+        }
+        return missing
+    }
+
+    /// Looks for reported commits that no server has. It finds none if a server does not answer.
+    func loss() async -> Violation? {
+        let reported = clients.reported
+        var lost = Set(reported.keys)
+        for name in site.names { lost.formIntersection((try? await Self.missing(reported, at: name, of: site)) ?? []) }
+        return lost.isEmpty ? nil : Violation(kind: .lost, evidence: Self.list(lost, reported))
+    }
+
+    private static func list(_ numbers: Set<Int>, _ reported: [Int: String]) -> String {
+        let servers = Set(numbers.compactMap { reported[$0] }).sorted().joined(separator: " and ")
+        return "\(numbers.count) commits that \(servers) reported, first \(numbers.sorted().prefix(4))"
+    }
+}

@@ -1,0 +1,76 @@
+/// Something legal but unusual that people do to a MySQL server.
+struct FieldSetting: Sendable {
+    /// The servers for which it makes sense.
+    enum Place: Sendable {
+        case any, primary, replica
+        /// All servers at once, because MySQL replicates or clones only between servers that agree in it.
+        case all
+    }
+
+    /// What is done before Kingbus gets to know the server.
+    struct Preparation: Sendable {
+        /// Lines for its my.cnf.
+        var lines: [String] = []
+        /// Lines of the manual that its my.cnf does not have.
+        var omitted: [String] = []
+        var sql: String?
+    }
+
+    /// What is done while the server is registered.
+    enum Action: Sendable {
+        case sql(String)
+        /// Statements whose session keeps its locks for half a minute.
+        case lock(String)
+        /// The user of Kingbus gets another password, and nobody tells Kingbus.
+        case newPassword
+        /// A replica writes a GTID of its own, and the primary commits an empty transaction with it.
+        case coveredGTID
+    }
+
+    var name: String
+    var place = Place.any
+    var preparation: Preparation?
+    var action: Action?
+    var releases = FieldPlan.releases
+    /// Whether the primary can report commits without Kingbus. If it also restarts before Kingbus has seen the setting, no trace is left.
+    var weakensCommits = false
+
+    /// A variable that is written into the my.cnf, or set while the server runs.
+    static func variable(_ name: String, _ value: String, at place: Place = .any) -> FieldSetting {
+        var setting = global(name, value, at: place)
+        setting.preparation = Preparation(lines: ["\(name)=\(value)"])
+        return setting
+    }
+
+    /// A variable that is only set while the server runs.
+    static func global(_ name: String, _ value: String, at place: Place = .any) -> FieldSetting {
+        let literal = Int(value) == nil ? "'\(value)'" : value
+        return FieldSetting(name: "\(name)=\(value)", place: place, action: .sql("SET GLOBAL \(name) = \(literal)"))
+    }
+
+    /// Lines that are only written into the my.cnf.
+    static func option(_ lines: String..., at place: Place = .any) -> FieldSetting {
+        FieldSetting(name: lines.joined(separator: " "), place: place, preparation: Preparation(lines: lines))
+    }
+
+    static func statement(_ sql: String, at place: Place = .any) -> FieldSetting {
+        FieldSetting(name: sql, place: place, action: .sql(sql))
+    }
+
+    /// A statement for which a replica has to be stopped.
+    static func replication(_ sql: String) -> FieldSetting {
+        FieldSetting(name: sql, place: .replica, action: .sql("STOP REPLICA; \(sql); START REPLICA"))
+    }
+
+    func only(_ releases: MySQLRelease...) -> FieldSetting {
+        var setting = self
+        setting.releases = releases
+        return setting
+    }
+
+    var weakeningCommits: FieldSetting {
+        var setting = self
+        setting.weakensCommits = true
+        return setting
+    }
+}

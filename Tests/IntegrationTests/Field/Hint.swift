@@ -1,0 +1,69 @@
+import Foundation
+
+/// The steps that the message and the hint of an alert or a refusal ask for, one in each sentence.
+///
+///     Hint("db2 does not apply", "Run on db2: START REPLICA.").steps  // [.sql("START REPLICA", on: .named("db2"))]
+struct Hint: Hashable, Sendable {
+    enum Server: Hashable, Sendable {
+        case named(String)
+        case primary
+        /// The server that the refused command has named.
+        case there
+    }
+
+    enum Step: Hashable, Sendable {
+        case sql(String, on: Server)
+        /// Changes the my.cnf, and restarts the server. A line is `NAME=VALUE` or `NAME`.
+        case configure(Server, writing: [String] = [], removing: [String] = [])
+        case control([String])
+        case start(Server)
+        case copy(to: Server)
+    }
+
+    /// In the order in which to do them.
+    private(set) var steps: [Step] = []
+    /// The steps of sentences that begin with "If" or "Or".
+    private(set) var alternatives: [Step] = []
+
+    init(_ message: String, _ hint: String) {
+        for sentence in Self.sentences(message) + Self.sentences(hint) {
+            if sentence.hasPrefix("If ") || sentence.hasPrefix("Or ") {
+                let starts = [sentence.index(sentence.startIndex, offsetBy: 3)] + sentence.ranges(of: ", ").map(\.upperBound)
+                if let step = starts.lazy.compactMap({ Self.step(sentence[$0...]) }).first { alternatives.append(step) }
+            } else if let step = Self.step(sentence) {
+                steps.append(step)
+            }
+        }
+    }
+
+    /// Without their full stops.
+    private static func sentences(_ text: String) -> [Substring] {
+        (text.hasSuffix(".") ? text.dropLast() : text[...]).split(separator: /\. (?=[A-Z])/)
+    }
+
+    private static func step(_ sentence: Substring) -> Step? {
+        if let match = sentence.wholeMatch(of: /[Rr]un (?:on (the primary|\S+)|(there)): (.+)/) {
+            return .sql(String(match.3), on: server(match.1 ?? "it"))
+        }
+        if let match = sentence.wholeMatch(of: /[Rr]un kingbus-ctl (.+)/) {
+            return .control(match.1.split(separator: " ").map(String.init))
+        }
+        if let match = sentence.wholeMatch(of: /[Ww]rite (.+) into (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
+            return .configure(server(match.2 ?? "it"), writing: list(match.1))
+        }
+        if let match = sentence.wholeMatch(of: /[Rr]emove (.+) from (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
+            return .configure(server(match.2 ?? "it"), removing: list(match.1))
+        }
+        if let match = sentence.wholeMatch(of: /[Ss]tart (\S+) again/) { return .start(server(match.1)) }
+        if let match = sentence.wholeMatch(of: /[Gg]ive (\S+) a new copy of (?:another server's|the primary's) data/) {
+            return .copy(to: server(match.1))
+        }
+        return nil
+    }
+
+    private static func server(_ words: Substring) -> Server {
+        words == "it" ? .there : words == "the primary" ? .primary : .named(String(words))
+    }
+
+    private static func list(_ words: Substring) -> [String] { words.split(separator: #/,? and |, /#).map(String.init) }
+}
