@@ -22,6 +22,10 @@ public final class MySQLConnection {
         public var countsFoundRows = false
         /// Called when the server's first packet arrives: its greeting, or an error. The login can still fail.
         public var onGreeting: @Sendable () -> Void = {}
+        /// If it is set, the greeting has this time limit, and the rest of the login has that of an answer.
+        package var greetingTimeoutMilliseconds: UInt64?
+        /// Ends the login, and all later waiting, from another thread.
+        package var stopper: Stopper?
 
         public init() {}
     }
@@ -45,6 +49,9 @@ public final class MySQLConnection {
     public var endpoint: String { channel.endpoint }
     public var interrupter: Interrupter { Interrupter(channel: channel) }
 
+    /// The time limit for the whole answer to a query, from ``Options`` at first.
+    package var answerTimeoutMilliseconds: UInt64
+
     /// The compressed packets of a server are collected until they hold so many bytes.
     private static let joinedBytes = 256 << 10
 
@@ -64,6 +71,7 @@ public final class MySQLConnection {
     public init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
         self.url = url
         self.options = options
+        answerTimeoutMilliseconds = options.answerTimeoutMilliseconds
         let attribute = HandshakeResponse.Attribute(name: "program_name", value: options.programName)
         var configuration = ClientHandshake.Configuration(
             user: url.user, password: password ?? SecretBytes([]), tlsMode: url.tlsMode, attributes: [attribute])
@@ -130,7 +138,7 @@ public final class MySQLConnection {
     /// Waits for the answer to the first statement that has not been answered.
     private func answer() throws(ClientError) -> Answer {
         var response = QueryResponse(capabilities: handshake.capabilities, maxResultBytes: options.maxResultBytes)
-        let deadline = MonotonicTime.inMilliseconds(options.answerTimeoutMilliseconds)
+        let deadline = MonotonicTime.inMilliseconds(answerTimeoutMilliseconds)
         while true {
             let payload = try nextPayload(until: deadline)
             switch response.receive(payload.span.bytes) {
@@ -155,7 +163,9 @@ public final class MySQLConnection {
     // MARK: - Login
 
     /// - Returns: false if the server takes only compressed connections: another one must ask for that.
-    private func logIn(until deadline: MonotonicTime) throws(ClientError) -> Bool {
+    private func logIn(until end: MonotonicTime) throws(ClientError) -> Bool {
+        options.stopper?.watch(self)
+        var deadline = options.greetingTimeoutMilliseconds.map(MonotonicTime.inMilliseconds) ?? end
         while true {
             let payload: [UInt8]
             do {
@@ -166,7 +176,10 @@ public final class MySQLConnection {
                     ? "it did not send the greeting of a MySQL server" : "the connection ended during the login"
                 throw ClientError(error.code, at: endpoint, "\(what): \(error.reason)", hint: error.hint)
             }
-            if handshake.state == .awaitingGreeting { options.onGreeting() }
+            if handshake.state == .awaitingGreeting {
+                options.onGreeting()
+                if options.greetingTimeoutMilliseconds != nil { deadline = .inMilliseconds(answerTimeoutMilliseconds) }
+            }
             var action = handshake.receive(payload.span.bytes)
             if case .startTLS(let request) = action {
                 guard parser.bufferedByteCount == 0 else {

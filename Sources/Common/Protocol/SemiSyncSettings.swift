@@ -5,7 +5,7 @@
 public struct SemiSyncSettings: Hashable, Sendable {
     /// MySQL renamed the variables in 8.0.26. From 8.4 on only the new names exist.
     private enum Variable: String, CaseIterable {
-        case enabled, timeout, waitCount, waitNoReplica
+        case enabled, timeout, waitCount, waitNoReplica, waitPoint
 
         var names: [String] {
             switch self {
@@ -13,6 +13,7 @@ public struct SemiSyncSettings: Hashable, Sendable {
             case .timeout: ["rpl_semi_sync_source_timeout", "rpl_semi_sync_master_timeout"]
             case .waitCount: ["rpl_semi_sync_source_wait_for_replica_count", "rpl_semi_sync_master_wait_for_slave_count"]
             case .waitNoReplica: ["rpl_semi_sync_source_wait_no_replica", "rpl_semi_sync_master_wait_no_slave"]
+            case .waitPoint: ["rpl_semi_sync_source_wait_point", "rpl_semi_sync_master_wait_point"]
             }
         }
     }
@@ -70,6 +71,9 @@ public struct SemiSyncSettings: Hashable, Sendable {
         }
         if let count = found(.waitCount), count.value != "1" {
             add(count, "1", "The whole cluster counts as one replica. Commits wait for other replicas too, or for them alone.")
+        }
+        if let point = found(.waitPoint), point.value != "AFTER_SYNC" {
+            add(point, "AFTER_SYNC", "Other clients read changes that only this server has.")
         }
         if let sync = values.first(where: { $0.name == Self.syncBinlog }), sync.value != "1" {
             add(sync, "1", "If its machine fails, the server can lose transactions that Kingbus and the replicas have.")

@@ -91,8 +91,13 @@ public struct RegisteredServer: Hashable, Sendable {
     /// ``Standing/left``, these are the transactions that may be cut from its binary log before it starts.
     public internal(set) var surplus = GTIDSet()
     /// If it is ``Standing/held``: why, and what to do. If it is ``Standing/fenced``: the earlier reason, if a person has accepted it so
-    /// that Kingbus continues.
+    /// that Kingbus continues. If it is ``Standing/left``: why it may have reported commits that the log does not have. If it is
+    /// ``Standing/undoing``: see ``undoing``.
     public internal(set) var reason = ""
+
+    /// If it is ``Standing/undoing``: the transactions that may be undone; nil if release 0.4.0 has written the step. They are stored as text in
+    /// ``reason``, which that release reads and ignores.
+    package var undoing: GTIDSet? { standing == .undoing && !reason.isEmpty ? try? GTIDSet(parsing: reason) : nil }
 
     public static let defaultPriority: UInt64 = 100
 
@@ -227,6 +232,16 @@ extension ClusterSettings {
             failover.update(primary.server) { if $0.standing == .member { $0.standing = .left } }
         }
         (primary.step, primary.server, primary.since) = (.chosen, name, now)
+        failover.primary = primary
+        return true
+    }
+
+    /// A person names the next primary while a change waits.
+    package mutating func redirectPrimary(to target: String, of epoch: UInt64) -> Bool {
+        guard var primary = failover.primary, primary.epoch == epoch, primary.step == .closed || primary.step == .chosen,
+            failover[target] != nil
+        else { return false }
+        primary.target = target
         failover.primary = primary
         return true
     }

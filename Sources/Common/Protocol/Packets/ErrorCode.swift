@@ -54,9 +54,11 @@ public struct ErrorCode: RawRepresentable, Hashable, Sendable {
     public static let tableAccessDenied = ErrorCode(rawValue: 1142)
     /// ER_COLUMNACCESS_DENIED_ERROR
     public static let columnAccessDenied = ErrorCode(rawValue: 1143)
-    /// ER_LOCK_WAIT_TIMEOUT
+    /// ER_TOO_MANY_USER_CONNECTIONS
     package static let tooManyUserConnections = ErrorCode(rawValue: 1203)
+    /// ER_USER_LIMIT_REACHED
     package static let userLimitReached = ErrorCode(rawValue: 1226)
+    /// ER_LOCK_WAIT_TIMEOUT
     public static let lockWaitTimeout = ErrorCode(rawValue: 1205)
     /// ER_LOCK_DEADLOCK
     public static let deadlock = ErrorCode(rawValue: 1213)

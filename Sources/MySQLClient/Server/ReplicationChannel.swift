@@ -1,0 +1,90 @@
+import Common
+
+/// A server's replication from one source: a row of `SHOW REPLICA STATUS`, with the column names of any release.
+package struct ReplicationChannel: Hashable, Sendable {
+    /// Empty for the default channel.
+    package var name = ""
+    package var source = HostPort(host: "", port: 0)
+    /// Empty before the first connection.
+    package var sourceUUID = ""
+    /// Whether it receives transactions, or tries to.
+    package var isReceiving = false
+    /// Whether it is connected to the source.
+    package var isConnected = false
+    package var isApplying = false
+    /// Why it does not receive; empty if nothing is wrong.
+    package var receiverError = ""
+    /// The number of ``receiverError``; nil if there is none.
+    package var receiverErrorCode: ErrorCode?
+    /// Why it does not apply; empty if nothing is wrong.
+    package var applierError = ""
+    /// How far the applier is behind the receiver, in seconds; nil if that is not known. It is 0 if the receiver gets nothing or drops what it gets.
+    package var lagSeconds: UInt64?
+    /// `SOURCE_DELAY`, in seconds.
+    package var delaySeconds: UInt64 = 0
+    /// Whether it asks its source for transactions by their GTIDs.
+    package var usesGTIDs = true
+    /// The replication filters that are set, by the names of their options: `replicate_ignore_db`.
+    package var filters: [String: String] = [:]
+    /// `IGNORE_SERVER_IDS`; empty if there are none.
+    package var ignoredServerIDs = ""
+
+    package init(name: String = "") { self.name = name }
+
+    /// Why it does not apply, or else why it does not receive; empty if nothing is wrong.
+    package var error: String { applierError.isEmpty ? receiverError : applierError }
+
+    /// The columns with replication filters. In lower case, they are the names of the options.
+    static let filterColumns = [
+        "Replicate_Do_DB", "Replicate_Ignore_DB", "Replicate_Do_Table", "Replicate_Ignore_Table", "Replicate_Wild_Do_Table",
+        "Replicate_Wild_Ignore_Table", "Replicate_Rewrite_DB",
+    ]
+
+    /// All channels in the answer to ``ReplicationWords/showStatus``. MySQL leaves out the channels of Group Replication.
+    package static func all(in rows: ResultSet) -> [ReplicationChannel] { rows.rows.indices.map { ReplicationChannel(rows, row: $0) } }
+
+    private init(_ rows: ResultSet, row: Int) {
+        func text(_ columns: String...) -> String { columns.lazy.compactMap { rows.text(row: row, column: $0) }.first ?? "" }
+        name = text("Channel_Name")
+        source = HostPort(host: text("Source_Host", "Master_Host"), port: UInt16(text("Source_Port", "Master_Port")) ?? 0)
+        sourceUUID = text("Source_UUID", "Master_UUID")
+        let receiver = text("Replica_IO_Running", "Slave_IO_Running")
+        isReceiving = !receiver.isEmpty && receiver != "No"
+        isConnected = receiver == "Yes"
+        isApplying = text("Replica_SQL_Running", "Slave_SQL_Running") == "Yes"
+        receiverError = text("Last_IO_Error")
+        receiverErrorCode = UInt16(text("Last_IO_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
+        applierError = text("Last_SQL_Error")
+        lagSeconds = UInt64(text("Seconds_Behind_Source", "Seconds_Behind_Master"))
+        delaySeconds = UInt64(text("SQL_Delay")) ?? 0
+        usesGTIDs = text("Auto_Position") != "0"
+        for column in Self.filterColumns where !text(column).isEmpty { filters[column.lowercased()] = text(column) }
+        ignoredServerIDs = text("Replicate_Ignore_Server_Ids")
+    }
+}
+
+/// The words for replication in a server's SQL. MySQL replaced MASTER and SLAVE step by step.
+package struct ReplicationWords: Sendable {
+    /// `SHOW REPLICAS` and `START REPLICA`, from 8.0.22 on.
+    package let hasReplica: Bool
+    /// `CHANGE REPLICATION SOURCE`, from 8.0.23 on.
+    package let hasSource: Bool
+    /// `SHOW BINARY LOG STATUS`, from 8.2.0 on.
+    package let hasBinaryLog: Bool
+
+    package init(of version: ServerVersion) {
+        hasReplica = !version.isMariaDB && version >= ServerVersion(8, 0, 22)
+        hasSource = !version.isMariaDB && version >= ServerVersion(8, 0, 23)
+        hasBinaryLog = !version.isMariaDB && version >= ServerVersion(8, 2, 0)
+    }
+
+    package var replica: String { hasReplica ? "REPLICA" : "SLAVE" }
+    package var showReplicas: String { hasReplica ? "SHOW REPLICAS" : "SHOW SLAVE HOSTS" }
+    package var showStatus: String { hasReplica ? "SHOW REPLICA STATUS" : "SHOW SLAVE STATUS" }
+    package var showBinlogStatus: String { hasBinaryLog ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS" }
+
+    /// The name that a variable had before MySQL 8.0.26. The old plugin of semi-synchronous replication still has such names.
+    package static func oldName(of variable: String) -> String {
+        variable.split(separator: "_").map { $0 == "source" ? "master" : $0 == "replica" ? "slave" : $0 }.joined(separator: "_")
+    }
+}

@@ -1,0 +1,203 @@
+import Common
+
+/// One thing that Kingbus needs from a MySQL server: a row of ``all``.
+package struct Requirement: Sendable {
+    /// What the server is used for.
+    package enum Role: CaseIterable, Sendable {
+        /// Kingbus reads its binlog.
+        case upstream
+        /// It replicates from Kingbus.
+        case replica
+        /// It is registered with the priority 0.
+        case registered
+        /// It is registered, and is the primary or may become it.
+        case primary
+    }
+
+    package enum Level: String, Sendable {
+        /// The server cannot be used in this role.
+        case obstacle
+        /// The server can be used, but commits can be lost or rows can differ.
+        case warning
+        /// Kingbus sets it, and sets it again if somebody changes it.
+        case restored
+        /// Nothing is lost, but something is harder or slower.
+        case advice
+    }
+
+    /// The name of a variable in the newest MySQL, or of another condition.
+    package let name: String
+    /// What is needed, for the manual.
+    package let wanted: String
+    /// A role is missing if the requirement does not matter for it.
+    package let levels: [Role: Level]
+    /// What can happen otherwise, as sentences.
+    package let meaning: String
+    /// The variables that ``check`` reads, by their names in the newest MySQL.
+    let reads: [String]
+    /// Returns what is wrong. Its findings get the requirement's levels and meaning.
+    let check: @Sendable (ServerFacts) -> [Finding]
+
+    func findings(in facts: ServerFacts) -> [Finding] {
+        check(facts).map { finding in
+            var finding = finding
+            (finding.requirement, finding.levels, finding.meaning) = (name, levels, meaning)
+            return finding
+        }
+    }
+
+    /// The variables that a server is asked for, by their names in the newest MySQL.
+    package static let variables: [String] = all.flatMap(\.reads)
+}
+
+/// A ``Requirement`` that a server does not meet.
+package struct Finding: Hashable, Sendable {
+    /// The name of a variable at this server, or of another condition.
+    package var name: String
+    /// Nil if it is not a variable.
+    package var value: String?
+    /// What is wrong, as a clause: "sync_binlog is 0".
+    package var problem: String
+    package var cure: Cure
+    /// ``Requirement/name``.
+    package var requirement = ""
+    package var levels: [Requirement.Role: Requirement.Level] = [:]
+    /// What can happen, as sentences.
+    package var meaning = ""
+
+    package init(_ name: String, _ problem: String, _ cure: Cure) {
+        self.name = name
+        self.problem = problem
+        self.cure = cure
+    }
+
+    /// A variable or an option has the wrong value.
+    package init(_ name: String, is value: String, _ cure: Cure) {
+        self.init(name, "\(name) is \(value.isEmpty ? "empty" : value)", cure)
+        self.value = value
+    }
+}
+
+/// What a person can do about a ``Finding``, in the order of the properties.
+package struct Cure: Hashable, Sendable {
+    /// A change of the server's my.cnf, which needs a restart.
+    package enum Option: Hashable, Sendable {
+        /// A line such as `log_bin=binlog`.
+        case write(String)
+        /// The name of an option.
+        case remove(String)
+    }
+
+    /// Statements for an administrator, without semicolons.
+    package var statements: [String]
+    /// Whether the statements replicate, so that they must be run on the primary.
+    package var isForPrimary: Bool
+    package var option: Option?
+    /// Whether the server's rows may differ already, so that it needs a new copy of the data.
+    package var needsCopy: Bool
+    /// What must be done or known besides, as sentences.
+    package var remark: String?
+
+    package init(
+        _ statements: [String] = [], isForPrimary: Bool = false, option: Option? = nil, needsCopy: Bool = false, remark: String? = nil
+    ) {
+        self.statements = statements
+        self.isForPrimary = isForPrimary
+        self.option = option
+        self.needsCopy = needsCopy
+        self.remark = remark
+    }
+
+    /// The steps as sentences.
+    ///
+    /// - Parameter server: the server's name; nil if the reader knows which one is meant.
+    package func hint(at server: String?) -> String {
+        var steps: [String] = []
+        let place = isForPrimary ? "on the primary" : server.map { "on \($0)" } ?? "there"
+        if !statements.isEmpty { steps.append("Run \(place): \(statements.joined(separator: "; ")).") }
+        let file = server.map { "the my.cnf of \($0)" } ?? "its my.cnf"
+        switch option {
+        case .write(let line): steps.append("Write \(line) into \(file), and restart it.")
+        case .remove(let name): steps.append("Remove \(name) from \(file), and restart it.")
+        case nil: break
+        }
+        if needsCopy { steps.append("Give \(server ?? "it") a new copy of another server's data.") }
+        return (steps + [remark].compactMap(\.self)).joined(separator: " ")
+    }
+}
+
+extension [Finding] {
+    /// All problems, as one text.
+    package var problems: String { map(\.problem).joined(separator: "; ") }
+
+    /// The steps that correct all of them. A new copy of the data comes last, and only once.
+    ///
+    /// - Parameter server: see ``Cure/hint(at:)``.
+    package func hint(at server: String?) -> String {
+        var cures = map(\.cure)
+        for index in cures.indices { cures[index].needsCopy = false }
+        if contains(where: \.cure.needsCopy) { cures.append(Cure(needsCopy: true)) }
+        return cures.map { $0.hint(at: server) }.filter { !$0.isEmpty }.joined(separator: " ")
+    }
+}
+
+// MARK: - Kinds of rows
+
+extension Requirement {
+    /// A variable that must have a value. A server that does not have the variable needs nothing.
+    ///
+    /// - Parameter isDynamic: whether it can be changed while the server runs.
+    static func variable(_ name: String, is wanted: String, isDynamic: Bool = true, _ levels: [Role: Level], _ meaning: String) -> Self {
+        variable(name, wanted, levels, meaning) { value, facts in
+            guard value.uppercased() != wanted.uppercased() else { return nil }
+            return isDynamic ? facts.setting(name, to: wanted) : Cure(option: .write("\(facts.name(of: name))=\(wanted)"))
+        }
+    }
+
+    /// A variable that must be a number of at least `minimum`.
+    static func variable(_ name: String, atLeast minimum: UInt64, better: UInt64, _ levels: [Role: Level], _ meaning: String) -> Self {
+        variable(name, "at least \(minimum)", levels, meaning) { value, facts in
+            UInt64(value) ?? .max < minimum ? facts.setting(name, to: "\(better)") : nil
+        }
+    }
+
+    /// - Parameters:
+    ///   - others: more variables that `cure` reads.
+    ///   - cure: gets the variable's value; returns nil if that is right.
+    static func variable(
+        _ name: String, _ wanted: String, _ levels: [Role: Level], _ meaning: String, reads others: [String] = [],
+        cure: @escaping @Sendable (String, ServerFacts) -> Cure?
+    ) -> Self {
+        Self(name: name, wanted: wanted, levels: levels, meaning: meaning, reads: [name] + others) { facts in
+            guard let value = facts[name], let cure = cure(value, facts) else { return [] }
+            return [Finding(facts.name(of: name), is: value, cure)]
+        }
+    }
+
+    /// Global privileges of Kingbus's user.
+    ///
+    /// - Parameter oldest: the first release that has them.
+    static func privileges(
+        _ name: String, _ wanted: [String], from oldest: ServerVersion = ServerVersion(0, 0, 0), _ levels: [Role: Level], _ meaning: String
+    ) -> Self {
+        Self(name: name, wanted: wanted.joined(separator: ", "), levels: levels, meaning: meaning, reads: []) { facts in
+            guard let grants = facts.grants, facts.release >= oldest else { return [] }
+            let missing = wanted.filter { !grants.has($0) }.joined(separator: ", ")
+            return grants.statement(for: wanted).map {
+                [Finding("privileges", "its user lacks \(missing)", Cure([$0], isForPrimary: true))]
+            } ?? []
+        }
+    }
+}
+
+extension ServerFacts {
+    /// The cure that gives a variable a value, also after the next start.
+    func setting(_ variable: String, to values: String...) -> Cure { setting(variable, toEach: values) }
+
+    func setting(_ variable: String, toEach values: [String]) -> Cure {
+        let canPersist = release >= ServerVersion(8, 0, 11)
+        return Cure(
+            values.map { "SET \(canPersist ? "PERSIST" : "GLOBAL") \(name(of: variable)) = \($0)" },
+            remark: canPersist ? nil : "Also change it in my.cnf, or the next restart undoes it.")
+    }
+}

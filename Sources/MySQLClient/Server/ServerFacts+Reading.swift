@@ -1,0 +1,182 @@
+import Common
+
+/// The questions that read a server's state, for every release. They change nothing but the settings of their own session.
+extension ServerFacts {
+    /// Asks for everything. MariaDB, a node of Kingbus and MySQL without GTIDs are asked only for their variables.
+    ///
+    /// While a CREATE USER or GRANT waits for its ACK, MySQL looks up no privileges, and these questions wait.
+    ///
+    /// - Throws: ``ClientError`` if an answer does not come or cannot be read. A missing privilege is a finding, not an error.
+    package init(of connection: MySQLConnection) throws(ClientError) {
+        self.init()
+        version = connection.serverVersion
+        let isMySQL = !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !version.contains("kingbus")
+        if isMySQL { try connection.useStandardSession() }
+        let names = Requirement.variables.flatMap { [$0, ReplicationWords.oldName(of: $0)] } + Self.stateVariables
+        variables = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(Self.list(Set(names))))").namedValues
+        version = variables["version"] ?? version
+        guard isMySQL else { return }
+        grants = try Grants(of: connection)
+        if self["log_bin"] == "ON", let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
+        {
+            for column in ["Binlog_Do_DB", "Binlog_Ignore_DB"] {
+                if let value = rows.text(row: 0, column: column), !value.isEmpty { binlogFilters[column.lowercased()] = value }
+            }
+        }
+        if release >= ServerVersion(8, 0, 22) {
+            let switchName = name(of: Requirement.semiSyncSwitch)
+            hasToldWithoutACK = try connection.permitted(Self.forcedShutdowns)?.text(row: 0, column: 0).map { $0 != "0" } ?? false
+            hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
+        }
+        try refresh(over: connection, waits: true)
+    }
+
+    /// Asks again for all that can change at any moment: everything but privileges, options that need a restart, and the error log.
+    ///
+    /// It does not wait while MySQL looks up no privileges. Then ``persisted``, ``isLocked`` and the status of semi-synchronous replication keep their
+    /// values.
+    ///
+    /// - Parameter connection: the one from which these facts were read.
+    /// - Throws: ``ClientError``, with the code `server(.unknownSystemVariable)` if a plugin was removed in the meantime.
+    package mutating func refresh(over connection: MySQLConnection) throws(ClientError) { try refresh(over: connection, waits: false) }
+
+    /// Takes what ``refresh(over:)`` does not ask for from a newer answer of the same server.
+    package mutating func adopt(_ newer: ServerFacts) {
+        (variables, grants, binlogFilters) = (newer.variables, newer.grants, newer.binlogFilters)
+        (hasToldWithoutACK, hasSavedSwitch) = (newer.hasToldWithoutACK, newer.hasSavedSwitch)
+    }
+
+    private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
+        try readVariables(connection)
+        channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
+        if release < ServerVersion(8, 0, 11) {
+            takeStatus(try connection.query("SHOW GLOBAL STATUS WHERE Variable_name IN (\(Self.list(Self.statusVariables)))"))
+        } else {
+            do throws(ClientError) { try readTables(connection, select: waits ? "SELECT" : Self.timedSelect) } catch {
+                guard error.code == .server(Self.timeIsOver) else { throw error }
+            }
+        }
+        judge()
+    }
+
+    // MARK: - Questions that look up no privileges
+
+    private static let stateVariables = [
+        "version", "server_uuid", "server_id", "read_only", "super_read_only", "offline_mode", "max_connections",
+    ]
+
+    private mutating func readVariables(_ connection: MySQLConnection) throws(ClientError) {
+        // Since 8.0.26, an old name beside the new one is the same variable, and its use is a warning.
+        let aliases = Set(variables.keys.compactMap { name in [ReplicationWords.oldName(of: name)].first { $0 != name } })
+        let names = variables.keys.filter { !aliases.contains($0) }
+        // SHOW VARIABLES would cut long GTID sets.
+        let row = try connection.query(
+            "SELECT " + (["gtid_executed", "gtid_owned"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
+        do {
+            executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
+            owned = try GTIDSet(parsingOwned: row.text(row: 0, column: 1) ?? "")
+        } catch { throw ClientError(.malformed, at: connection.endpoint, "its GTID sets cannot be read: \(error)") }
+        for (index, name) in names.enumerated() {
+            let value = row.text(row: 0, column: index + 2) ?? ""
+            let isSwitch = variables[name] == "ON" || variables[name] == "OFF"
+            variables[name] = isSwitch && value == "1" ? "ON" : isSwitch && value == "0" ? "OFF" : value
+        }
+        serverUUID = self["server_uuid"] ?? ""
+        serverID = self["server_id"].flatMap { UInt32($0) } ?? 0
+        (isReadOnly, isSuperReadOnly, isOffline) = (
+            self["read_only"] == "ON", self["super_read_only"] == "ON", self["offline_mode"] == "ON"
+        )
+        waitsForACK = self[Requirement.semiSyncSwitch] == "ON"
+    }
+
+    // MARK: - Questions to performance_schema
+
+    // These tables have rows also with performance_schema=OFF, except error_log.
+
+    /// The time limit also ends the wait for the lock of the privileges. SHOW has no such limit.
+    private static let timedSelect = "SELECT /*+ MAX_EXECUTION_TIME(300) */"
+    private static let timeIsOver = ErrorCode(rawValue: 3024)
+
+    private static let statusVariables = ["Rpl_semi_sync_source_clients", "Rpl_semi_sync_source_status", "Threads_connected"].flatMap {
+        [$0, ReplicationWords.oldName(of: $0)]
+    }
+
+    private mutating func readTables(_ connection: MySQLConnection, select: String) throws(ClientError) {
+        let values = "\(select) VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema"
+        takeStatus(try connection.query("\(values).global_status WHERE VARIABLE_NAME IN (\(Self.list(Self.statusVariables)))"))
+        persisted = try connection.permitted("\(values).persisted_variables")?.namedValues
+        // The statement reads and locks no row, but waits for a global read lock as every write does. The holder of such a lock is not visible
+        // without performance_schema.
+        do throws(ClientError) {
+            try connection.query("\(Self.timedSelect) 1 FROM performance_schema.setup_objects LIMIT 0 FOR UPDATE")
+            isLocked = false
+        } catch {
+            guard case .server(let code) = error.code else { throw error }
+            isLocked = code == Self.timeIsOver
+        }
+    }
+
+    private mutating func takeStatus(_ rows: ResultSet) {
+        let values = rows.namedValues
+        func value(_ name: String) -> String? { values[name] ?? values[ReplicationWords.oldName(of: name)] }
+        semiSyncReplicas = value("rpl_semi_sync_source_clients").flatMap { Int($0) } ?? 0
+        hasStoppedWaiting = waitsForACK && value("rpl_semi_sync_source_status") == "OFF"
+        isFull = value("threads_connected").flatMap { Int($0) } ?? 0 > self["max_connections"].flatMap { Int($0) } ?? .max
+    }
+
+    /// Counts the warnings about a shutdown while commits waited (MY-011145), and about a wait that has timed out (MY-011153).
+    private static let forcedShutdowns = """
+        SELECT COUNT(*) FROM performance_schema.error_log e JOIN performance_schema.variables_info v ON e.LOGGED >= v.SET_TIME \
+        WHERE e.ERROR_CODE IN ('MY-011145', 'MY-011153') AND v.VARIABLE_NAME = 'super_read_only'
+        """
+
+    /// Returns 1 if a variable still has the value from the server's start. Every SET GLOBAL changes its source to DYNAMIC.
+    private static func savedSwitch(_ name: String) -> String {
+        "SELECT COUNT(*) FROM performance_schema.variables_info WHERE VARIABLE_NAME = '\(name)' AND VARIABLE_SOURCE <> 'DYNAMIC'"
+    }
+
+    private static func list(_ names: some Sequence<String>) -> String { names.sorted().map { "'\($0)'" }.joined(separator: ", ") }
+}
+
+extension ResultSet {
+    /// The values in the second column, by the names in the first one in lower case.
+    fileprivate var namedValues: [String: String] {
+        rows.indices.reduce(into: [:]) { $0[text(row: $1, column: 0)?.lowercased() ?? ""] = text(row: $1, column: 1) ?? "" }
+    }
+}
+
+extension GTIDSet {
+    /// Reads `gtid_owned`. In `uuid:5#12:6#13`, the thread 12 owns the number 5.
+    ///
+    /// The next UUID follows the digits of a thread without a separator (`Owned_gtids::to_string` in sql/rpl_gtid.h). So it is found by its first
+    /// hyphen.
+    package init(parsingOwned text: String) throws(CodecError) {
+        guard !text.isEmpty else { self.init(); return }
+        try self.init(
+            parsing: text.replacing(/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/) { ",\($0.output)" }.replacing(/#[0-9]+/, with: ""))
+    }
+}
+
+extension MySQLConnection {
+    /// The answer to a question; nil if the user lacks the privilege for it.
+    package func permitted(_ sql: String) throws(ClientError) -> ResultSet? {
+        do throws(ClientError) { return try query(sql) } catch {
+            guard [.server(.specificAccessDenied), .server(.accessDenied), .server(.tableAccessDenied)].contains(error.code) else {
+                throw error
+            }
+            return nil
+        }
+    }
+
+    /// Replaces the defaults of a MySQL server that would change what statements mean, cut their answers, or end the session. This needs no privilege.
+    package func useStandardSession() throws(ClientError) {
+        var settings = [
+            "autocommit = 1", "completion_type = 0", "sql_mode = ''", "sql_select_limit = \(UInt64.max)", "sql_big_selects = 1",
+            "sql_safe_updates = 0", "wait_timeout = 28800",
+        ]
+        if ServerVersion(parsing: serverVersion) >= ServerVersion(5, 7, 20) {
+            settings += ["max_execution_time = 0", "transaction_read_only = 0"]
+        }
+        try query("SET SESSION " + settings.joined(separator: ", "))
+    }
+}

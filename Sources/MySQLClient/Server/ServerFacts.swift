@@ -1,0 +1,82 @@
+import Common
+
+/// The state of a MySQL server, as the server reports it. ``Requirement/all`` judges it.
+///
+///     let facts = try ServerFacts(of: connection)
+///     for finding in facts.findings(for: .primary) { print(finding.problem, finding.cure.hint(at: "db1")) }
+package struct ServerFacts: Hashable, Sendable {
+    package var version = ""
+    package var serverUUID = ""
+    package var serverID: UInt32 = 0
+    package var executed = GTIDSet()
+    /// Transactions that have a GTID and are not committed yet, for example because they wait for an ACK.
+    package var owned = GTIDSet()
+    /// Whether ordinary clients cannot write.
+    package var isReadOnly = false
+    /// Whether nobody can write, except for replication.
+    package var isSuperReadOnly = false
+    /// Whether only administrators can connect.
+    package var isOffline = false
+    /// Whether a global read lock makes all writes wait. It is false if the user lacks the privilege to find that out.
+    package var isLocked = false
+    /// Whether this connection is the spare one that MySQL keeps for administrators, because all others are in use.
+    package var isFull = false
+    /// Whether semi-synchronous replication is switched on for its commits.
+    package var waitsForACK = false
+    /// Whether its commits do not wait although ``waitsForACK`` is true. MySQL stops waiting after a timeout, and leaves the switch on.
+    package var hasStoppedWaiting = false
+    /// Whether nobody has set the switch of ``waitsForACK`` since its start.
+    package var hasSavedSwitch = false
+    /// Whether its error log shows that it has reported commits without an ACK, since `super_read_only` was last set or saved. False proves nothing,
+    /// because the log may not reach back so far.
+    package var hasToldWithoutACK = false
+    /// The number of connected semi-synchronous replicas. Kingbus is one, also while semi-synchronous replication is off.
+    package var semiSyncReplicas = 0
+    package var channels: [ReplicationChannel] = []
+    /// The global variables of ``Requirement/variables`` that it has, by its own names. Switches are ON or OFF.
+    package var variables: [String: String] = [:]
+    /// What `SET PERSIST` has saved; nil if the server has no such thing, or the user may not ask.
+    package var persisted: [String: String]?
+    /// `binlog_do_db` and `binlog_ignore_db`, if they are set.
+    package var binlogFilters: [String: String] = [:]
+    /// Nil if it was not asked.
+    package var grants: Grants?
+    /// What ``Requirement/all`` has found; see ``judge()``.
+    package private(set) var findings: [Finding] = []
+
+    package init() {}
+
+    package var release: ServerVersion { ServerVersion(parsing: version) }
+
+    /// The default channel, which replicates from the cluster.
+    package var channel: ReplicationChannel? { channels.first { $0.name.isEmpty } }
+    package var isReplicating: Bool { channel.map { $0.isReceiving || $0.isApplying } ?? false }
+
+    /// Whether it is set up as a member of Group Replication, also if it is outside of its group now.
+    package var isGroupMember: Bool { self["group_replication_group_name"]?.isEmpty == false }
+
+    /// Nil if the server has no semi-synchronous replication.
+    package var semiSync: SemiSyncSettings? {
+        SemiSyncSettings(SemiSyncSettings.names.compactMap { name in variables[name].map { .init(name: name, value: $0) } })
+    }
+
+    /// The value of a variable, by the name that it has in the newest MySQL; nil if the server does not have it.
+    package subscript(variable: String) -> String? { variables[name(of: variable)] }
+
+    /// The name that a variable of the newest MySQL has at this server.
+    package func name(of variable: String) -> String {
+        guard variables[variable] == nil else { return variable }
+        let old = ReplicationWords.oldName(of: variable)
+        return variables[old] == nil ? variable : old
+    }
+
+    /// Sets ``findings`` from all other facts.
+    package mutating func judge() { findings = Requirement.all.flatMap { $0.findings(in: self) } }
+
+    /// The findings that matter for one use of the server.
+    ///
+    /// - Parameter level: nil for all levels.
+    package func findings(for role: Requirement.Role, _ level: Requirement.Level? = nil) -> [Finding] {
+        findings.filter { finding in finding.levels[role].map { $0 == level ?? $0 } ?? false }
+    }
+}
