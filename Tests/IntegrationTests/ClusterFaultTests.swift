@@ -35,7 +35,7 @@ extension IntegrationTests {
             // All nodes have the same events, so the normal run checks only one of them.
             for node in isLongRun ? cluster.nodes : [cluster.nodes[2]] {
                 let rebuilt = try await MySQLServer.start(
-                    "rebuilt", options: TrafficServers.quickOptions + ["--disable-log-bin", "--local-infile=ON"])
+                    "rebuilt", options: TrafficServers.quickOptions + Mysqlbinlog.replayOptions)
                 try await Mysqlbinlog.replay(try node.segmentFiles, into: rebuilt)
                 #expect(try await rebuilt.checksums(of: databases) == checksums, "from the segments of \(node.name)")
                 #expect(try await rebuilt.executedGTIDSet() == primary.executedGTIDSet())

@@ -26,7 +26,8 @@ extension IntegrationTests.Flashback {
         let server = try await MySQLServer.start("flashback", options: ["--binlog-row-metadata=FULL"])
         try await server.execute(Self.tables)
         let before = try await server.flashbackSums(of: ["parent", "child"])
-        let file = try await server.binlog(of: Self.orphans + "DELETE FROM fb.parent WHERE id=1; UPDATE fb.parent SET id=5 WHERE id=2;")
+        let cascades = server.release.logsCascades ? "DELETE FROM fb.parent WHERE id=1; UPDATE fb.parent SET id=5 WHERE id=2;" : ""
+        let file = try await server.binlog(of: Self.orphans + cascades)
         let after = try await server.flashbackSums(of: ["parent", "child"])
         let folder = try TemporaryFolder("undo")
         try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), file])

@@ -6,6 +6,21 @@ enum FlashbackWorkload {
     private static let trigger =
         "CREATE TRIGGER t1 AFTER UPDATE ON trg FOR EACH ROW INSERT INTO lg(m) VALUES(CONCAT(OLD.n,'->',NEW.n));"
 
+    private static let vector =
+        MySQLRelease.default.hasVectors ? (type: "VECTOR(3)", value: "TO_VECTOR('[1,2,3]')") : (type: "VARBINARY(12)", value: "x'0000803f'")
+
+    /// The actions of the foreign key, and changes of parents. If the binlog would not show a cascade, the statements change the children.
+    private static let family =
+        MySQLRelease.default.logsCascades
+        ? (actions: "ON DELETE CASCADE ON UPDATE CASCADE", changes: "DELETE FROM parent WHERE id=1; UPDATE parent SET id=22 WHERE id=2;")
+        : (
+            actions: "",
+            changes: """
+            DELETE FROM child WHERE p=1; DELETE FROM parent WHERE id=1;
+            UPDATE child SET p=NULL WHERE id=20; UPDATE parent SET id=22 WHERE id=2; UPDATE child SET p=22 WHERE id=20;
+            """
+        )
+
     private static func generated(_ hasThem: Bool) -> String {
         hasThem ? "gv INT AS (t1+1) VIRTUAL, gs INT AS (t1+2) STORED, KEY(gs)," : ""
     }
@@ -27,13 +42,13 @@ enum FlashbackWorkload {
         CREATE TABLE types(id INT AUTO_INCREMENT PRIMARY KEY, t1 TINYINT, t2 SMALLINT UNSIGNED, t3 MEDIUMINT, t4 INT UNSIGNED,
             t5 BIGINT UNSIGNED, f1 FLOAT, d1 DOUBLE, n1 DECIMAL(30,10), b1 BIT(13), y YEAR, dt DATE, tm TIME(3), dtt DATETIME(6),
             ts TIMESTAMP(4) NULL, c1 CHAR(20), c2 VARCHAR(300), bn BINARY(8), vb VARBINARY(20), tx TEXT, bl LONGBLOB, e ENUM('a',
-            'b','c'), s SET('x','y','z'), j JSON, g GEOMETRY, v VECTOR(3), \#(generated(hasExtras))
+            'b','c'), s SET('x','y','z'), j JSON, g GEOMETRY, v \#(vector.type), \#(generated(hasExtras))
             KEY((t1*2)));
         INSERT INTO types(id,t1,t2,t3,t4,t5,f1,d1,n1,b1,y,dt,tm,dtt,ts,c1,c2,bn,vb,tx,bl,e,s,j,g,v) VALUES (0,-128,65535,
             -8388608,4294967295,18446744073709551615,1.1,1e-300,-12345678901234567890.0123456789,b'1010101010101',2026,'2026-11-21',
             '-838:59:59.000','2026-11-21 12:34:56.789012','2026-11-21 12:34:56.7890','char','é漢😀',x'0102000000000000',x'00ff00',
             "te\\xt'\"",REPEAT(x'00ff',5000),'b','x,z','{"a":[1,2.5,null,true],"b":"é"}',ST_GeomFromText('POINT(1 2)'),
-            TO_VECTOR('[1,2,3]')), (NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,
+            \#(vector.value)), (NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,NULL,
             NULL,NULL,NULL,NULL,NULL,NULL,NULL), (5,1,2,3,4,5,3.4028e38,-0.0,0,b'0',1901,'0000-00-00','00:00:00',
             '2004-02-30 00:00:00','1970-01-01 02:00:01','','',x'','','','','a','','[]',NULL,NULL);
         CREATE TABLE nokey(a INT, b VARCHAR(50), f FLOAT, d DOUBLE, j JSON, t TEXT, bn BINARY(4));
@@ -46,7 +61,7 @@ enum FlashbackWorkload {
         \#(hasExtras ? trigger : "")
         INSERT INTO trg VALUES(1,1),(2,2),(3,3);
         CREATE TABLE parent(id INT PRIMARY KEY, x INT);
-        CREATE TABLE child(id INT PRIMARY KEY, p INT, FOREIGN KEY(p) REFERENCES parent(id) ON DELETE CASCADE ON UPDATE CASCADE);
+        CREATE TABLE child(id INT PRIMARY KEY, p INT, FOREIGN KEY(p) REFERENCES parent(id) \#(family.actions));
         INSERT INTO parent VALUES(1,1),(2,2),(3,3);
         INSERT INTO child VALUES(10,1),(11,1),(20,2),(30,3);
         CREATE TABLE pt(id INT PRIMARY KEY, z INT, q INT) PARTITION BY RANGE(id)(PARTITION p0 VALUES LESS THAN(100), PARTITION
@@ -82,8 +97,7 @@ enum FlashbackWorkload {
         UPDATE trg SET n=n+100;
         UPDATE pt, uq SET pt.z=7, uq.a=uq.a+50 WHERE pt.q=uq.u;
         DELETE FROM trg;
-        DELETE FROM parent WHERE id=1;
-        UPDATE parent SET id=22 WHERE id=2;
+        \#(family.changes)
         INSERT INTO parent VALUES(5,5);
         UPDATE pt SET id=id+100;
         DELETE FROM pt WHERE id=101;

@@ -101,7 +101,7 @@ extension IntegrationTests {
             let copies = try TemporaryFolder("slow")
             let leader = try await cluster.waitForLeader()
             let node = try #require(cluster.others(than: leader.name).first)
-            let file = try await primary.value("SHOW BINARY LOG STATUS")
+            let file = try await primary.binlogEnd().file
             try await waitUntilAllIsHeld()
             let reader = try await Mysqlbinlog.follow(
                 port: node.mysqlPort, startingAt: file, to: copies.path, errors: copies.file("errors"))

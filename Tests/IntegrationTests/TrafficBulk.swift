@@ -57,7 +57,7 @@ struct TrafficBulk {
     private func packetLimits() async throws {
         let probe = 1 << 20
         try await primary.execute("INSERT INTO bulk.large VALUES (1, REPEAT('p', \(probe)))")
-        let file = try #require(try await primary.query("SHOW BINARY LOG STATUS").first?.first)
+        let file = try await primary.binlogEnd().file
         let events = try await primary.query("SHOW BINLOG EVENTS IN '\(file)'")
         let row = try #require(events.last { $0[2] == "Write_rows" })
         let overhead = try #require(Int(row[4])) - (try #require(Int(row[1]))) - probe

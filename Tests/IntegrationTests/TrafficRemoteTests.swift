@@ -21,7 +21,7 @@ extension IntegrationTests.Traffic {
     func rawCopyFollows() async throws {
         let servers = try TrafficServers.current
         try await servers.settle()
-        let first = try #require(try await servers.primary.query("SHOW BINARY LOG STATUS").first?.first)
+        let first = try await servers.primary.binlogEnd().file
         let copies = try TemporaryFolder("followed")
         let follower = try await Mysqlbinlog.follow(
             port: servers.node.mysqlPort, startingAt: first, to: copies.path, errors: copies.file("errors"))
@@ -32,7 +32,7 @@ extension IntegrationTests.Traffic {
             FLUSH BINARY LOGS;
             INSERT INTO shop.keyless VALUES (5, 'followed');
             """)
-        for file in [first, try #require(try await servers.primary.query("SHOW BINARY LOG STATUS").first?.first)] {
+        for file in [first, try await servers.primary.binlogEnd().file] {
             let original = try fileBytes(servers.primary.folder.file("data/\(file)"))
             try await eventually("\(file) to be copied") { try fileBytes(copies.file(file)) == original }
         }
@@ -46,7 +46,7 @@ extension IntegrationTests.Traffic {
         try await servers.settle()
         let uuid = try #require(try await servers.primary.query("SELECT @@server_uuid").first?.first)
         // Whole entries, parts of entries, and a tag whose untagged neighbours stay.
-        let excluded = "\(uuid):1-20:22:30-35:40-100:batch_job:1"
+        let excluded = "\(uuid):1-20:22:30-35:40-100" + (servers.primary.release.hasTaggedGTIDs ? ":batch_job:1" : "")
         let expected = try await gtidDump(from: servers.primary.port, excluding: excluded)
         let found = try await gtidDump(from: servers.node.mysqlPort, excluding: excluded)
         #expect(expected.count { $0.contains("GTID_NEXT= '") } > 20)

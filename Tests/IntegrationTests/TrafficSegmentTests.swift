@@ -18,7 +18,7 @@ extension IntegrationTests.Traffic {
         let servers = try TrafficServers.current
         try await servers.settle()
         let empty = try await MySQLServer.start(
-            "restored", options: TrafficServers.quickOptions + ["--disable-log-bin", "--local-infile=ON"])
+            "restored", options: TrafficServers.quickOptions + Mysqlbinlog.replayOptions)
         try await Mysqlbinlog.replay(servers.segments, into: empty)
         #expect(try await empty.trafficChecksums() == servers.primary.trafficChecksums())
         #expect(try await empty.executedGTIDSet() == servers.primary.executedGTIDSet())

@@ -32,7 +32,8 @@ struct TrafficShapes {
         // Timestamps have whole seconds. After this pause, the transactions have later timestamps than the ones before.
         try await primary.execute("DO SLEEP(1.1); FLUSH BINARY LOGS")
         if hasXA { try await distributed(base) }
-        for shape in [Self.compressed(base), Self.tagged(base), Self.emptyWithForeignSource(number), Self.loaded(base, file)] {
+        let tagged = primary.release.hasTaggedGTIDs ? [Self.tagged(base)] : []
+        for shape in [Self.compressed(base)] + tagged + [Self.emptyWithForeignSource(number), Self.loaded(base, file)] {
             try await primary.execute(shape)
         }
         try await primary.execute("DO SLEEP(1.1); FLUSH BINARY LOGS")

@@ -7,8 +7,10 @@ extension IntegrationTests {
         func primaryWroteAllShapes() async throws {
             let types = Set(try TrafficServers.current.primaryEvents().map(\.type))
             // QUERY, ROTATE, INTVAR, RAND, USER_VAR, FORMAT_DESCRIPTION, XID, BEGIN_LOAD_QUERY, EXECUTE_LOAD_QUERY, TABLE_MAP,
-            // ROWS_QUERY, WRITE_ROWS, UPDATE_ROWS, DELETE_ROWS, GTID, XA_PREPARE, PARTIAL_UPDATE_ROWS, TRANSACTION_PAYLOAD, GTID_TAGGED
-            #expect(types.isSuperset(of: [2, 4, 5, 13, 14, 15, 16, 17, 18, 19, 29, 30, 31, 32, 33, 38, 39, 40, 42]))
+            // ROWS_QUERY, WRITE_ROWS, UPDATE_ROWS, DELETE_ROWS, GTID, XA_PREPARE, PARTIAL_UPDATE_ROWS, TRANSACTION_PAYLOAD
+            #expect(types.isSuperset(of: [2, 4, 5, 13, 14, 15, 16, 17, 18, 19, 29, 30, 31, 32, 33, 38, 39, 40]))
+            // GTID_TAGGED
+            #expect(types.contains(42) == MySQLRelease.default.hasTaggedGTIDs)
         }
 
         @Test("both replicas end with the primary's tables and its GTIDs")

@@ -183,7 +183,7 @@ extension IntegrationTests {
             try await node.waitToHold(held)
             // A running dump would continue without an error. The new transactions have GTIDs that the node already has, so the server does not send
             // them.
-            try await primary.execute("RESET BINARY LOGS AND GTIDS; INSERT INTO shop.t VALUES (10)")
+            try await primary.execute(primary.release.spelling(of: "RESET BINARY LOGS AND GTIDS; INSERT INTO shop.t VALUES (10)"))
             try await primary.endDumps()
 
             _ = try await node.waitForUpstream("blocked", alert: "upstream_errant")

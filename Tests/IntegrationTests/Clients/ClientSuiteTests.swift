@@ -34,6 +34,7 @@ extension IntegrationTests {
                 environment: [
                     "MYSQL_PWD": account.password, "READS_AS": account.name, "READS_FROM": "\(port)", "PRIMARY": "\(primary.port)",
                     "PYTHONPATH": InstalledClients.scripts, "PYTHONDONTWRITEBYTECODE": "1",
+                    "SHOW_STATUS": primary.release.spelling(of: "SHOW BINARY LOG STATUS"),
                 ], within: .seconds(1200))
             return Set(result.text.split(separator: "\n").filter { $0.hasPrefix("PASSED ") })
         }

@@ -43,7 +43,7 @@ struct MatrixRows: Sendable {
         count += 1
         try await primary.execute("INSERT INTO clients.numbered VALUES (\(count), '\(Self.note(count))')")
         executed = try await primary.executedGTIDSet()
-        file = try await primary.value("SHOW BINARY LOG STATUS")
+        file = try await primary.binlogEnd().file
     }
 
     private static func note(_ row: Int) -> String { "row \(row) of the matrix" }

@@ -54,9 +54,7 @@ struct ReplicaClient: MatrixClient {
         self.settings = settings + ["SOURCE_DELAY = \(delaySeconds)"]
         self.delaySeconds = delaySeconds
         self.takesOtherNodes = takesOtherNodes
-        // A replica records when it has applied a transaction only if performance_schema is on.
-        let measuring = delaySeconds > 0 ? ["--performance-schema=ON"] : []
-        server = try await MySQLServer.start("replica", options: TrafficServers.quickOptions + measuring + options, in: space)
+        server = try await MySQLServer.start("replica", options: TrafficServers.quickOptions + options, in: space)
         isSemiSync = options.starts(with: Self.semiSyncOptions)
         second = hasSecondSource ? try await MySQLServer.start("second", options: TrafficServers.quickOptions, in: space) : nil
     }

@@ -79,7 +79,7 @@ extension IntegrationTests.LongFailover {
         try await clients.write { try await clients.nextCommit(after: .now) }
         try await servers.cluster.control("failover", "auto", "off")
         let primary = servers["db1"]
-        let end = try #require(try await primary.query("SHOW BINARY LOG STATUS").first)
+        let end = try await primary.binlogEnd()
         // The cluster gets the transaction, and the server gets no ACK for it. So its tables do not have it yet.
         servers.link(to: "db1").cut(.deafness)
         async let last: Void = primary.execute("INSERT INTO safe.t VALUES (-1, 0)")
@@ -90,8 +90,8 @@ extension IntegrationTests.LongFailover {
         let answer: Void? = try? await last
         #expect(answer == nil)
         // With sync_binlog=0, a machine that fails can lose the end of the file.
-        let file = try FileHandle(forWritingTo: URL(filePath: primary.folder.file("data/\(end[0])")))
-        try file.truncate(atOffset: try #require(UInt64(end[1])))
+        let file = try FileHandle(forWritingTo: URL(filePath: primary.folder.file("data/\(end.file)")))
+        try file.truncate(atOffset: end.position)
         try file.close()
         servers.link(to: "db1").repair()
         try await primary.start()
@@ -107,7 +107,7 @@ extension IntegrationTests.LongFailover {
         "a commit that waits while no node answers is reported by a shutdown, unless clients are disconnected before, and a person decides about it",
         arguments: [false, true])
     func shutDown(isOffline: Bool) async throws {
-        let servers = try await FailoverServers.start(options: ["--performance-schema=ON"])
+        let servers = try await FailoverServers.start()
         let clients = FailoverClients(of: servers)
         try await clients.write { try await clients.nextCommit(after: .now) }
         try await servers.cluster.control("failover", "auto", "off")

@@ -46,8 +46,7 @@ struct AlteredBatch {
     }
 
     var script: String {
-        let status = server.kind == .mysql ? "SHOW BINARY LOG STATUS;" : "SHOW MASTER STATUS;"
-        let newFile = ["FLUSH BINARY LOGS;", status]
+        let newFile = ["FLUSH BINARY LOGS;", server.kind.showBinlogStatus]
         // With a fixed time, a default of CURRENT_TIMESTAMP gives the same value again.
         var lines = [
             "SET NAMES utf8mb4;", "SET sql_mode='NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone='+00:00', timestamp=1790000000;",

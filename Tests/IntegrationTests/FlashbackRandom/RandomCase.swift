@@ -48,10 +48,9 @@ struct RandomCase {
 
     /// Makes the database, changes it, and shows it before and after; a new binlog file holds the changes alone.
     var script: String {
-        let status = kind == .mysql ? "SHOW BINARY LOG STATUS;" : "SHOW MASTER STATUS;"
         let automatic = kind == .mysql ? ["SET gtid_next=AUTOMATIC;"] : []
         var lines = creation + [Self.mark(.tables), "SHOW TABLES;", Self.mark(.before), dump] + settings
-        lines += ["FLUSH BINARY LOGS;", Self.mark(.file), status] + workload.statements + automatic
+        lines += ["FLUSH BINARY LOGS;", Self.mark(.file), kind.showBinlogStatus] + workload.statements + automatic
         lines += ["FLUSH BINARY LOGS;", Self.mark(.after), dump, Self.mark(.end)]
         return lines.joined(separator: "\n")
     }

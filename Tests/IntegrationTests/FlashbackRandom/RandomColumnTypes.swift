@@ -34,7 +34,9 @@ extension RandomColumn {
             let shape = random.pick(["GEOMETRY", "POINT", "LINESTRING", "POLYGON", "MULTIPOINT", "GEOMETRYCOLLECTION"])
             column = RandomColumn(name: name, family: .geometry(shape), type: shape)
         default:
-            if kind == .mysql {
+            if kind == .mysql, !MySQLRelease.default.hasVectors {
+                column = bytes(name, on: kind, &random)
+            } else if kind == .mysql {
                 let count = random.pick([1, 3, 16])
                 column = RandomColumn(name: name, family: .vector(count), type: "VECTOR(\(count))")
             } else {

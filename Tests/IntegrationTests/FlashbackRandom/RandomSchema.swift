@@ -37,7 +37,9 @@ struct RandomSchema {
             guard tables[child].canRefer, !parents.isEmpty else { continue }
             let parent = random.pick(parents)
             // MariaDB's binlog does not show the changes of a table's foreign key to itself.
-            let actions = parent == child && kind == .mariadb ? ["RESTRICT"] : ["RESTRICT", "CASCADE", "SET NULL", "NO ACTION"]
+            // That of MySQL before 9.6 shows none, so flashback without a schema can only warn.
+            let isHidden = kind == .mariadb ? parent == child : !MySQLRelease.default.logsCascades
+            let actions = isHidden ? ["RESTRICT"] : ["RESTRICT", "CASCADE", "SET NULL", "NO ACTION"]
             let (onDelete, onUpdate) = (random.pick(actions), random.pick(parent == child ? ["RESTRICT", "NO ACTION"] : actions))
             tables[child].addForeignKey(to: tables[parent].name, onDelete: onDelete, onUpdate: onUpdate)
             if kind == .mariadb, !Set([onDelete, onUpdate]).isDisjoint(with: ["CASCADE", "SET NULL"]) { hazards.insert(.cascade) }

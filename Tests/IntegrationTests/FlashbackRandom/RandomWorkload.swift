@@ -50,7 +50,9 @@ struct RandomWorkload {
         if random.chance(40) { statements.append("SET binlog_row_value_options=PARTIAL_JSON;") }
         if random.chance(30) { statements.append("SET binlog_transaction_compression=ON;") }
         if random.chance(30) { statements.append("SET binlog_rows_query_log_events=ON;") }
-        if random.chance(30) { statements.append("SET gtid_next='AUTOMATIC:tag\(Int.random(in: 1...3, using: &random))';") }
+        if random.chance(30), MySQLRelease.default.hasTaggedGTIDs {
+            statements.append("SET gtid_next='AUTOMATIC:tag\(Int.random(in: 1...3, using: &random))';")
+        }
     }
 
     // MARK: - Statements

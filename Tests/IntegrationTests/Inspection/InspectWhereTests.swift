@@ -30,11 +30,14 @@ struct InspectWhereTests {
 
         """
 
+    /// MySQL 8.0 and 8.4 also find the price 0 if the limit has more digits than the column, so they cannot be asked for that.
+    private static let belowZero = MySQLRelease.default == .newest ? "price < -0.000000000000000000009" : "price < 0"
+
     private static let conditions = [
         "b = 5", "b = b'101'", "b = 0x05", "b > 1", "b != 0", "big = 18446744073709551615", "big < 18446744073709551615",
         "big = 9007199254740993", "big > 9007199254740992", "small < 9.5", "small >= 10", "small = 0x7f",
         "price = 12345678901234567890.12345678901234567890", "price > 12345678901234567890.12345678901234567890",
-        "price < -0.000000000000000000009", "price = 0", "d = 0.1", "d > 1e299", "d < 0.3", "d = 0.30000000000000004", "f = 0.5", "f < 0",
+        belowZero, "price = 0", "d = 0.1", "d > 1e299", "d < 0.3", "d = 0.30000000000000004", "f = 0.5", "f < 0",
         "word = 'Größe'", "word < '2'", "word > '10'", "word = ''", "wide = '漢字'", "wide = 'a''b'", "wide >= '9'", "raw = 0x00ff",
         "raw = 0x61",
         "raw > 0x61", "day = '2026-11-21'", "day < '2026-11-20'", "at = '2026-11-21'", "at = '2026-11-21 08:00:00'",

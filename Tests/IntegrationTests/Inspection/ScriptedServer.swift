@@ -2,7 +2,14 @@ import Foundation
 
 /// A MySQL or MariaDB server that runs scripts. Tests read its binlog, or apply SQL from another server's binlog to it.
 struct ScriptedServer: Sendable {
-    enum Kind: String, CaseIterable, Sendable { case mysql, mariadb }
+    enum Kind: String, CaseIterable, Sendable {
+        case mysql, mariadb
+
+        /// The statement that shows the binlog file which the server writes.
+        var showBinlogStatus: String {
+            self == .mysql ? MySQLRelease.default.spelling(of: "SHOW BINARY LOG STATUS;") : "SHOW MASTER STATUS;"
+        }
+    }
 
     /// Options that differ as much as possible from a server's defaults.
     static let strangeOptions = [

@@ -33,7 +33,7 @@ enum Command {
         return CommandResult(
             status: status,
             output: output == nil ? try Data(contentsOf: URL(filePath: folder.file("output"))) : Data(),
-            errors: try String(contentsOfFile: folder.file("errors"), encoding: .utf8))
+            errors: String(decoding: try Data(contentsOf: URL(filePath: folder.file("errors"))), as: UTF8.self))
     }
 
     /// Runs a program that must exit with 0.

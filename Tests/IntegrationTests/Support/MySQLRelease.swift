@@ -29,6 +29,13 @@ enum MySQLRelease: String, CaseIterable, Comparable, Sendable, CustomStringConve
         get async throws { try await RealServers.home(of: self) != nil }
     }
 
+    /// Whether a GTID can have a tag: from MySQL 8.3 on.
+    var hasTaggedGTIDs: Bool { self >= .v84 }
+    /// Whether it has the type VECTOR: from MySQL 9.0 on.
+    var hasVectors: Bool { self == .newest }
+    /// Whether its binlog has the rows that a foreign key changes: from MySQL 9.6 on.
+    var logsCascades: Bool { self == .newest }
+
     /// Statements about replication, or the name of a variable or plugin of a semi-synchronous primary, in the words of this release.
     ///
     /// - Parameter text: in the words of the newest release. They are replaced everywhere, also in values.

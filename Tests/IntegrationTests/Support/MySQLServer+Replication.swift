@@ -10,6 +10,13 @@ extension MySQLServer {
         try await value("SELECT REPLACE(@@GLOBAL.gtid_executed, '\\n', '')")
     }
 
+    /// The name of the binlog file that it writes, and that file's length in bytes.
+    func binlogEnd() async throws -> (file: String, position: UInt64) {
+        let row = try await query(release.spelling(of: "SHOW BINARY LOG STATUS")).first ?? []
+        guard row.count > 1, let position = UInt64(row[1]) else { throw CommandFailed(description: "\(name) writes no binlog") }
+        return (row[0], position)
+    }
+
     /// Creates an account that may replicate. This is not in the binlog, so the first GTID belongs to the test itself.
     func create(_ account: Account = Account()) async throws {
         try await execute(

@@ -31,17 +31,22 @@ enum Mysqlbinlog {
             environment: ["MYSQL_PWD": account.password], standardError: errors)
     }
 
+    /// The options of a server that only takes a ``replay(_:into:)``. MySQL 8.0 needs a binlog of its own to replay CREATE TABLE … SELECT.
+    static let replayOptions = ["--local-infile=ON"] + (MySQLRelease.default == .v80 ? [] : ["--disable-log-bin"])
+
     /// Pipes binlog files, whose checksums it verifies, into a server that was started with `--local-infile=ON` if they load files.
     static func replay(_ files: [String], into server: MySQLServer) async throws {
         let loaded = try TemporaryFolder("loaded")
+        // MySQL 8.4 refuses a comment inside of the transaction of CREATE TABLE … SELECT, also from its own files.
         let pipe = """
             set -o pipefail
-            "$1" --verify-binlog-checksum --local-load="$2" "${@:5}" | "$3" --binary-mode --local-infile=1 --ssl-mode=DISABLED $4
+            "$1" --verify-binlog-checksum --local-load="$2" "${@:5}" | "$3" --binary-mode --skip-comments --local-infile=1 --ssl-mode=DISABLED $4
             """
         try await Command.succeed(
             "/bin/bash",
             [
-                "-c", pipe, "pipe", try await RealServers.program("mysqlbinlog"), loaded.path, try await RealServers.program("mysql"),
+                "-c", pipe, "pipe", try await RealServers.program("mysqlbinlog", of: server.release), loaded.path,
+                try await RealServers.program("mysql", of: server.release),
                 server.clientOptions.joined(separator: " "),
             ] + files, environment: ["MYSQL_PWD": nil], within: .seconds(1800))
     }

@@ -12,13 +12,15 @@ import pymysqlreplication
 
 primary = int(os.environ["PRIMARY"])
 source = int(os.environ["READS_FROM"])
+# SHOW BINARY LOG STATUS, in the words of the server's release.
+show_status = os.environ["SHOW_STATUS"]
 # With TLS each connection takes a tenth of a second, and the tests make a thousand.
 login = {"host": "127.0.0.1", "user": os.environ["READS_AS"], "passwd": os.environ["MYSQL_PWD"], "ssl_disabled": True}
 
 
 def status(port):
     with pymysql.connect(port=port, **login) as connection, connection.cursor() as cursor:
-        cursor.execute("SHOW BINARY LOG STATUS")
+        cursor.execute(show_status)
         row = cursor.fetchone()
         return row[0], row[4]
 
@@ -67,7 +69,7 @@ def kill(self, thread):
 
 def reset(self):
     self.execute("FLUSH BINARY LOGS")
-    file = self.execute("SHOW BINARY LOG STATUS").fetchone()[0]
+    file = self.execute(show_status).fetchone()[0]
     self.execute(f"PURGE BINARY LOGS TO '{file}'")
     if self.stream is not None:
         self.stream.close()

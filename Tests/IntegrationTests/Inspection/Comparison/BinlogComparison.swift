@@ -32,8 +32,10 @@ struct BinlogComparison {
 
     func compare(_ path: String) async throws -> Outcome {
         let folder = try TemporaryFolder("comparison")
+        // Only the newest mysqlbinlog reads the files of all releases.
         let stock = try await Command.run(
-            tool == .mysqlbinlog ? try await RealServers.program("mysqlbinlog") : try await MariaDBServer.program("mariadb-binlog"),
+            tool == .mysqlbinlog
+                ? try await RealServers.program("mysqlbinlog", of: .newest) : try await MariaDBServer.program("mariadb-binlog"),
             ["-vv", "--base64-output=decode-rows", "--print-table-metadata", "--local-load=\(folder.path)", path],
             environment: ["TZ": "UTC"], output: folder.file("stock")
         )

@@ -72,7 +72,7 @@ struct InspectComparisonTests {
             try await server.clear([Self.database])
             try await server.run("SET GLOBAL \(Self.defaults(kind)); SET GLOBAL \(settings)")
             for script in try workload(kind, isShort: place > 0 || !isLongRun) { try await server.run(script) }
-            if kind == .mysql {
+            if kind == .mysql, MySQLRelease.default.hasTaggedGTIDs {
                 try await server.run(
                     "SET gtid_next='AUTOMATIC:blue'; UPDATE `\(Self.database.replacing("`", with: "``"))`.numbers SET i=8 WHERE id=100")
             }
