@@ -51,7 +51,7 @@ extension IntegrationTests {
             // On a busy machine, the leader can change, and a server can answer too late.
             try await eventually("the refusal of the version") {
                 let refusal = try await cluster.waitForLeader().refusal("POST", "/v1/servers", server)
-                guard refusal.code == "server_version", refusal.message.contains("MySQL 5.7."), refusal.message.contains("8.0.26") else {
+                guard refusal.code == "server_version", refusal.message.contains("MySQL 5.7."), refusal.hint.contains("8.0.26") else {
                     throw CommandFailed(description: "\(refusal)")
                 }
                 return true

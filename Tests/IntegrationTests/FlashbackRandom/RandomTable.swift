@@ -104,6 +104,8 @@ struct RandomTable {
         guard kind == .mysql, key != .automatic else { return }
         if random.chance(15) { keys.append("KEY ((k * 2))") }
         if random.chance(15), let json = columns.first(where: { $0.type == "JSON" }) {
+            // In a session with another charset, MySQL 8.0 and 8.4 cannot parse this key again if the name is not ASCII.
+            guard MySQLRelease.default == .newest || json.name.allSatisfy(\.isASCII) else { return }
             keys.append("KEY ((CAST(\(json.name.quotedName)->'$.k.l' AS UNSIGNED ARRAY)))")
         }
     }

@@ -31,11 +31,13 @@ enum Mysqlbinlog {
             environment: ["MYSQL_PWD": account.password], standardError: errors)
     }
 
-    /// The options of a server that only takes a ``replay(_:into:)``. MySQL 8.0 needs a binlog of its own to replay CREATE TABLE … SELECT.
-    static let replayOptions = ["--local-infile=ON"] + (MySQLRelease.default == .v80 ? [] : ["--disable-log-bin"])
+    /// The options of a server that only takes a ``replay(_:into:)``. MySQL 8.0 and 8.4 need a binlog to replay CREATE TABLE … SELECT.
+    static let replayOptions = ["--local-infile=ON"] + (MySQLRelease.default == .newest ? ["--disable-log-bin"] : [])
 
     /// Pipes binlog files, whose checksums it verifies, into a server that was started with `--local-infile=ON` if they load files.
     static func replay(_ files: [String], into server: MySQLServer) async throws {
+        // All row events of a statement become one BINLOG statement.
+        try await server.execute("SET GLOBAL max_allowed_packet = 1 << 30")
         let loaded = try TemporaryFolder("loaded")
         // MySQL 8.4 refuses a comment inside of the transaction of CREATE TABLE … SELECT, also from its own files.
         let pipe = """
