@@ -1,0 +1,23 @@
+import Foundation
+import MySQLClient
+import Testing
+
+/// Compares `docs/servers.md` with the table of requirements.
+@Suite struct RequirementPageTests {
+    private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+
+    private static func line(of requirement: Requirement) -> String {
+        let levels: [String] = Requirement.Role.allCases.map { requirement.levels[$0]?.rawValue ?? "" }
+        let cells: [String] = ["`\(requirement.name)`", requirement.wanted] + levels + [requirement.meaning]
+        return "| \(cells.joined(separator: " | ")) |"
+    }
+
+    @Test func `the manual has the line of each requirement, in the same order, and no other`() throws {
+        let page = try String(contentsOf: Self.root.appending(path: "docs/servers.md"), encoding: .utf8)
+        let printed: [String] = page.components(separatedBy: "\n").filter { $0.hasPrefix("| `") }
+        let wanted: [String] = Requirement.all.map { Self.line(of: $0) }
+        let missing: String = wanted.filter { !printed.contains($0) }.joined(separator: "\n")
+        try #require(missing.isEmpty, "docs/servers.md lacks these lines:\n\(missing)")
+        #expect(printed == wanted)
+    }
+}
