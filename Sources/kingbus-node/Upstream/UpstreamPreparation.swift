@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 
 /// The questions to an upstream between the login and the dump, and the checks of its answers. It has no IO.
 ///
@@ -96,7 +97,7 @@ struct UpstreamPreparation {
                 "SELECT @@GLOBAL.version, @@GLOBAL.server_id, @@GLOBAL.server_uuid, @@GLOBAL.gtid_mode, @@GLOBAL.log_bin, "
                     + "@@GLOBAL.binlog_checksum, @@GLOBAL.gtid_purged")
         // REPLICATION CLIENT allows this. The tables of performance_schema need another privilege.
-        case .sources: .sql(ServerVersion(parsing: facts.version) < Self.firstWithReplicas ? "SHOW SLAVE STATUS" : "SHOW REPLICA STATUS")
+        case .sources: .sql(ReplicationWords(of: ServerVersion(parsing: facts.version)).showStatus)
         case .variables:
             .sql(
                 "SHOW GLOBAL VARIABLES WHERE Variable_name IN ("
@@ -198,7 +199,10 @@ struct UpstreamPreparation {
             facts.variables = UpstreamVariables(variables)
             facts.semiSync = SemiSyncSettings(variables)
         case .waits: receiveWaits(result)
-        case .owned: facts.owned = try set(Self.withoutOwners(result?.text(row: 0, column: 0) ?? ""), of: "gtid_owned")
+        case .owned:
+            do throws(CodecError) { facts.owned = try GTIDSet(parsingOwned: result?.text(row: 0, column: 0) ?? "") } catch {
+                throw .retry("query_failed", "the upstream's gtid_owned cannot be read: \(error)")
+            }
         case .executed:
             let executed = try set(result?.text(row: 0, column: 0) ?? "", of: "gtid_executed")
             facts.executed = executed
@@ -208,18 +212,12 @@ struct UpstreamPreparation {
         advance()
     }
 
-    /// `SHOW REPLICA STATUS` exists from this version on.
-    private static let firstWithReplicas = ServerVersion(8, 0, 22)
-
     /// Takes in a row for each replication channel.
     private mutating func receiveSources(_ result: ResultSet?) {
         guard let result else { return }
         var sources: [String: Bool] = [:]
-        for row in result.rows.indices {
-            let state = result.text(row: row, column: "Replica_IO_Running") ?? result.text(row: row, column: "Slave_IO_Running")
-            guard let state, state != "No" else { continue }
-            let source = result.text(row: row, column: "Source_UUID") ?? result.text(row: row, column: "Master_UUID") ?? ""
-            sources[source] = sources[source] == true || state == "Yes"
+        for channel in ReplicationChannel.all(in: result) where channel.isReceiving {
+            sources[channel.sourceUUID] = sources[channel.sourceUUID] == true || channel.isConnected
         }
         facts.sources = sources
     }
@@ -283,14 +281,6 @@ struct UpstreamPreparation {
         do throws(CodecError) { return try GTIDSet(parsing: text) } catch {
             throw .retry("query_failed", "the upstream's \(variable) cannot be read: \(error)")
         }
-    }
-
-    /// Turns `gtid_owned` into the text of a GTID set. In `uuid:5#12:6#13`, the thread 12 owns the number 5.
-    ///
-    /// The next UUID follows the digits of a thread without a separator (`Owned_gtids::to_string` in sql/rpl_gtid.h). So it is found by its
-    /// first hyphen.
-    private static func withoutOwners(_ text: String) -> String {
-        text.replacing(/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/) { ",\($0.output)" }.replacing(/#[0-9]+/, with: "")
     }
 
     private mutating func compareSets(_ executed: GTIDSet) throws(UpstreamFailure) {
