@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import Testing
 
 @testable import kingbus_ctl
@@ -9,8 +10,12 @@ import Testing
     private static let source = SampleStatus.source
     private static let own = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 
-    private func replica(_ executed: String = "\(source):1-20", version: ServerVersion = ServerVersion(8, 4, 3)) throws -> ReplicaServer {
-        ReplicaServer(version: version, serverID: 7, serverUUID: Self.own, gtidMode: "ON", executed: try GTIDSet(parsing: executed))
+    private func replica(_ executed: String = "\(source):1-20", version: String = "8.4.3") throws -> ReplicaServer {
+        var facts = ServerFacts()
+        (facts.version, facts.serverID, facts.serverUUID) = (version, 7, Self.own)
+        facts.variables = ["gtid_mode": "ON"]
+        facts.executed = try GTIDSet(parsing: executed)
+        return ReplicaServer(facts: facts)
     }
 
     /// A cluster of two nodes with transactions 1 to 23, of which 1 to 10 are purged. A replica reads from the first node.
@@ -57,7 +62,8 @@ import Testing
     @Test("a server that cannot replicate by GTID, has the cluster's number, or is the cluster's source is refused")
     func unsuitable() throws {
         for change: (inout ReplicaServer) -> Void in [
-            { $0.gtidMode = "OFF" }, { $0.serverID = 1 }, { $0.serverID = 0 }, { $0.replicas = [Self.source] },
+            { $0.facts.variables["gtid_mode"] = "OFF" }, { $0.facts.serverID = 1 }, { $0.facts.serverID = 0 },
+            { $0.replicas = [Self.source] },
         ] {
             var replica = try replica()
             change(&replica)
@@ -84,7 +90,7 @@ import Testing
     @Test("a replica that has sources already loses those that are no nodes")
     func otherSources() throws {
         var replica = try replica()
-        replica.isReplica = true
+        replica.facts.channels = [ReplicationChannel()]
         replica.sources = [
             .init(address: HostPort(host: "kb2", port: 3307), weight: 60), .init(address: HostPort(host: "db1", port: 3306), weight: 60),
         ]
@@ -103,7 +109,7 @@ import Testing
         // It is ahead of the cluster, which pulls from it.
         var replica = try replica("\(Self.source):1-23,\(Self.own):1-5")
         replica.replicas = [Self.source]
-        replica.isReplica = true
+        replica.facts.channels = [ReplicationChannel()]
         var attachment = Attachment(replica: replica, status: try status(), registered: server, primary: "db1")
         try attachment.check()
         let statements = attachment.statements(user: "repl", password: nil)
@@ -133,7 +139,7 @@ import Testing
 
     @Test("an older replica gets the words that it knows, and a warning that it uses one node")
     func olderReplica() throws {
-        let old = try replica(version: ServerVersion(5, 7, 44))
+        let old = try replica(version: "5.7.44-log")
         #expect(
             try statements(old) == [
                 "CHANGE MASTER TO MASTER_HOST='kb2', MASTER_PORT=3307, MASTER_USER='repl', MASTER_PASSWORD='…', MASTER_AUTO_POSITION=1, "
@@ -162,7 +168,7 @@ import Testing
         (status.upstream.serverID, status.upstream.serverUUID) = (9, Self.source)
         func message(serverID: UInt32) throws -> String? {
             var replica = try replica()
-            replica.serverID = serverID
+            replica.facts.serverID = serverID
             do throws(ClusterError) { try Attachment(replica: replica, status: status).check() } catch { return error.message }
             return nil
         }
@@ -195,7 +201,8 @@ import Testing
     private func replica(channel: [String: String]) throws -> ReplicaServer {
         var replica = try replica()
         let columns = channel.sorted { $0.key < $1.key }
-        replica.take(channels: ResultSet(columns: columns.map { .text($0.key) }, rows: [columns.map { Array($0.value.utf8) }]))
+        replica.facts.channels = ReplicationChannel.all(
+            in: ResultSet(columns: columns.map { .text($0.key) }, rows: [columns.map { Array($0.value.utf8) }]))
         return replica
     }
 
@@ -204,17 +211,26 @@ import Testing
         #expect(try refusal(replica(channel: ["Channel_Name": "main"]))?.contains("the replication channel 'main'") == true)
     }
 
+    @Test("the filters of a server without a source get a warning, too")
+    func waitingFilters() throws {
+        var replica = try replica()
+        replica.waitingFilters = ["replicate_do_db": "shop"]
+        #expect(replica.findings.map(\.problem) == ["replicate_do_db is shop"])
+    }
+
     @Test("filters, a delay and skipped errors get a warning, and only threads that ran are started again after a failure")
     func unusualReplica() throws {
         var replica = try replica(channel: [
             "Channel_Name": "", "Replica_IO_Running": "Connecting", "Replica_SQL_Running": "No", "SQL_Delay": "3600",
             "Replicate_Do_DB": "", "Replicate_Ignore_Table": "shop.audit",
         ])
-        replica.skippedErrors = "1062"
+        replica.facts.variables["replica_skip_errors"] = "1062"
         let attachment = Attachment(replica: replica, status: try status())
         let warnings = attachment.warnings(host: HostPort(host: "127.0.0.1", port: 3306))
         try #require(warnings.count == 3)
-        #expect(warnings[0].hasSuffix(": Replicate_Ignore_Table") && warnings[1].contains("3600 s") && warnings[2].contains("1062"))
+        #expect(
+            warnings[0].contains("replicate_ignore_table is shop.audit") && warnings[1].contains("SOURCE_DELAY is 3600")
+                && warnings[2].contains("1062"))
         #expect(attachment.resumption == "START REPLICA IO_THREAD")
         #expect(Attachment(replica: try self.replica(), status: try status()).resumption == nil)
     }

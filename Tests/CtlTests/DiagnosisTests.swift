@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import Testing
 
 @testable import kingbus_ctl
@@ -7,7 +8,7 @@ import Testing
 /// What `doctor` finds wrong with a server.
 @Suite struct DiagnosisTests {
     /// A server on which nothing is to be done, with changes. A value of nil removes a variable.
-    private func server(_ changes: [String: String?] = [:]) -> ServerSettings {
+    private func server(_ changes: [String: String?] = [:]) -> ServerFacts {
         var variables = [
             "version": "8.4.3", "gtid_mode": "ON", "enforce_gtid_consistency": "ON", "log_bin": "ON", "binlog_format": "ROW",
             "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "binlog_checksum": "CRC32", "log_replica_updates": "ON",
@@ -16,11 +17,16 @@ import Testing
             "rpl_semi_sync_source_wait_no_replica": "ON", "rpl_semi_sync_source_wait_for_replica_count": "1",
         ]
         for (name, value) in changes { variables[name] = value }
-        return ServerSettings(
-            variables: variables, account: "repl@%", mayReadBinlog: true, maySeeStatus: true, isReplica: false, semiSyncReplicas: 1)
+        var facts = ServerFacts()
+        facts.variables = variables
+        facts.version = variables["version"] ?? ""
+        facts.waitsForACK = facts[Requirement.semiSyncSwitch] == "ON"
+        facts.semiSyncReplicas = 1
+        facts.persisted = [:]
+        return facts
     }
 
-    private func findings(_ server: ServerSettings) -> [Diagnosis.Finding] { Diagnosis(of: server, newServerID: 4711).findings }
+    private func findings(_ server: ServerFacts) -> [Diagnosis.Finding] { Diagnosis(of: server).findings }
 
     @Test("on a server that is set up as it should be, nothing is to be done")
     func healthy() {
@@ -34,7 +40,7 @@ import Testing
             ("gtid_mode", "OFF_PERMISSIVE", true, ["SET PERSIST gtid_mode = ON_PERMISSIVE", "SET PERSIST gtid_mode = ON"]),
             ("enforce_gtid_consistency", "WARN", true, ["SET PERSIST enforce_gtid_consistency = ON"]),
             ("log_bin", "OFF", true, []),
-            ("server_id", "0", true, ["SET PERSIST server_id = 4711"]),
+            ("server_id", "0", true, ["SET PERSIST server_id = \(ServerFacts().unusedServerID)"]),
             ("binlog_format", "MIXED", true, ["SET PERSIST binlog_format = ROW"]),
             ("binlog_row_image", "MINIMAL", false, ["SET PERSIST binlog_row_image = FULL"]),
             ("binlog_row_metadata", "MINIMAL", false, ["SET PERSIST binlog_row_metadata = FULL"]),
@@ -69,9 +75,9 @@ import Testing
     @Test("privileges that the user lacks are granted to its account")
     func privileges() {
         var server = server()
-        server.account = "o'neill@10.0.0.%"
-        server.mayReadBinlog = false
-        server.maySeeStatus = false
+        server.grants = Grants(["GRANT REPLICATION SLAVE, SUPER ON *.* TO 'repl'@'%'"])
+        #expect(findings(server).isEmpty)
+        server.grants = Grants(["GRANT USAGE ON *.* TO 'o''neill'@'10.0.0.%'"])
         #expect(findings(server).map(\.sql) == [["GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO 'o''neill'@'10.0.0.%'"]])
     }
 
@@ -96,8 +102,27 @@ import Testing
     func plugin(version: String, name: String) {
         var settings = server()
         settings.variables = settings.variables.filter { !$0.key.hasPrefix("rpl_semi_sync") }
-        settings.variables["version"] = version
+        settings.version = version
         #expect(findings(settings).map(\.sql) == [["INSTALL PLUGIN rpl_semi_sync_\(name) SONAME 'semisync_\(name).so'"]])
+    }
+
+    @Test("a replica must log what it receives")
+    func replica() {
+        var server = server(["log_replica_updates": "OFF"])
+        server.channels = [ReplicationChannel()]
+        #expect(findings(server).map(\.necessary) == [true])
+    }
+
+    @Test("with --failover, each finding comes once, and the script changes neither replication nor the next start")
+    func failover() {
+        var server = server(["sync_binlog": "0", "replica_exec_mode": "IDEMPOTENT"])
+        server.channels = [ReplicationChannel(name: "other")]
+        #expect(findings(server).map(\.name) == ["sync_binlog"])
+        let found = Diagnosis(of: server, forFailover: true).findings
+        #expect(found.map(\.name) == ["sync_binlog", "channels", "replica_exec_mode"] && found.allSatisfy { $0.necessary })
+        #expect(found.flatMap(\.sql) == ["SET PERSIST sync_binlog = 1", "SET PERSIST replica_exec_mode = STRICT"])
+        #expect(found.contains { $0.remark?.contains("RESET REPLICA ALL FOR CHANNEL 'other'") == true })
+        #expect(Diagnosis(of: self.server(["version": "5.7.44-log"]), forFailover: true).findings.map(\.name) == ["version"])
     }
 
     @Test("the script has all explanations in comments, whatever the server sends")

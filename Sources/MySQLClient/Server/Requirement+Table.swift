@@ -2,7 +2,8 @@ import Common
 
 /// The table of what Kingbus needs from a MySQL server. docs/servers.md prints it.
 extension Requirement {
-    package static let all: [Requirement] = identity + binlog + durability + replication + semiSync + start + connections + user
+    package static let all: [Requirement] =
+        identity + binlog + durability + replication + semiSync + semiSyncUse + start + connections + user
 
     /// The variable that makes commits wait for an ACK.
     package static let semiSyncSwitch = "rpl_semi_sync_source_enabled"
@@ -17,6 +18,19 @@ extension Requirement {
     // MARK: - Identity
 
     private static let identity: [Requirement] = [
+        variable("version", "MySQL 5.6.5 or newer", [.upstream: .obstacle], "Kingbus needs a MySQL server with GTIDs.") { version, _ in
+            let release = ServerVersion(parsing: version)
+            if version.contains("kingbus") { return Cure(remark: "This is a node of a Kingbus cluster. Name a MySQL server.") }
+            if release.isMariaDB { return Cure(remark: "The GTIDs of MariaDB are different. Use a MySQL server.") }
+            return release < ServerVersion(5, 6, 5) ? Cure(remark: "MySQL has them since 5.6.5. Use a newer server.") : nil
+        },
+        Requirement(
+            name: "version for failover", wanted: "MySQL 8.0.26 or newer", levels: obstacleForRegistered,
+            meaning: "Kingbus cannot open and close an older server.", reads: []
+        ) { facts in
+            guard let version = facts["version"], ServerVersion(parsing: version) < ServerVersion(8, 0, 26) else { return [] }
+            return [Finding("version", is: version, Cure(remark: "Use MySQL 8.0.26 or newer."))]
+        },
         variable(
             "server_id", "not 0, and different on each server", obstacleForAll,
             "A server with the number 0 does not replicate. A replica silently skips the transactions of a server with its own number."
@@ -92,13 +106,22 @@ extension Requirement {
             "binlog_encryption", "OFF", [.primary: .advice],
             "kingbus-ctl servers trim cannot read the files, so a former primary that has changed a table needs a new copy of the data."
         ) { value, _ in value == "OFF" ? nil : Cure() },
+        Requirement(
+            name: "binlog retention hours", wanted: "168, on RDS and Aurora", levels: [.upstream: .advice],
+            meaning: "RDS and Aurora remove binary logs by this setting, which Kingbus does not check.",
+            reads: ["aurora_version", "basedir"]
+        ) { facts in
+            let remark =
+                "Set it with CALL mysql.rds_set_configuration('binlog retention hours', 168). Kingbus was not tried with these services."
+            return facts.isRDS ? [Finding("binlog retention hours", "it runs on RDS or Aurora", Cure(remark: remark))] : []
+        },
         variable("binlog_expire_logs_seconds", "0, or at least 3 days", [.upstream: .advice], expiry) { value, facts in
-            (1..<minExpiryDays * daySeconds).contains(UInt64(value) ?? 0)
+            !facts.isRDS && (1..<minExpiryDays * daySeconds).contains(UInt64(value) ?? 0)
                 ? facts.setting("binlog_expire_logs_seconds", to: "\(7 * daySeconds)") : nil
         },
         variable("expire_logs_days", "0, or at least 3", [.upstream: .advice], expiry) { value, facts in
-            guard facts["binlog_expire_logs_seconds"] ?? "0" == "0", (1..<minExpiryDays).contains(UInt64(value) ?? 0) else { return nil }
-            return facts.setting("expire_logs_days", to: "7")
+            guard !facts.isRDS, facts["binlog_expire_logs_seconds"] ?? "0" == "0" else { return nil }
+            return (1..<minExpiryDays).contains(UInt64(value) ?? 0) ? facts.setting("expire_logs_days", to: "7") : nil
         },
         variable(
             "max_allowed_packet", atLeast: 64 << 20, better: 1 << 30, [.upstream: .advice],
@@ -204,6 +227,38 @@ extension Requirement {
         semiSync("wait_point", "AFTER_SYNC", "Other clients read changes that only this server has."),
     ]
 
+    /// Without registered servers, a person switches semi-synchronous replication on.
+    private static let semiSyncUse: [Requirement] = [
+        Requirement(
+            name: "semi-sync plugin", wanted: "semisync_source.so, from MySQL 8.0.26 on", levels: [.upstream: .advice],
+            meaning: "The older plugin works, but MySQL 9 no longer has it.", reads: []
+        ) { facts in
+            guard facts.name(of: semiSyncSwitch) != semiSyncSwitch, facts.release >= ServerVersion(8, 0, 26) else { return [] }
+            let remark = "To replace it, first uninstall it and remove its settings. With both plugins, MySQL loads neither."
+            return [Finding("semi-sync plugin", "it has semisync_master.so", Cure(remark: remark))]
+        },
+        variable(
+            semiSyncSwitch, "ON", [.upstream: .advice],
+            "If this server is lost, so are the transactions that it had not sent yet. If this is on, commits wait until Kingbus has them. "
+                + "First upgrade all its nodes to 0.3.0 or newer."
+        ) { _, facts in
+            guard let settings = facts.semiSync, !settings.isEnabled else { return nil }
+            var cure = facts.setting(semiSyncSwitch, to: "ON")
+            // sync_binlog has a row of its own.
+            let weaknesses = settings.weaknesses.filter { $0.name != "sync_binlog" }
+            cure.statements.insert(contentsOf: weaknesses.flatMap { facts.setting($0.name, to: $0.rightValue).statements }, at: 0)
+            return cure
+        },
+        Requirement(
+            name: "semi-sync replicas", wanted: "only Kingbus", levels: [.upstream: .advice],
+            meaning: "Another replica can acknowledge a commit that Kingbus does not have.", reads: []
+        ) { facts in
+            guard let settings = facts.semiSync, settings.isEnabled, facts.semiSyncReplicas > settings.awaitedReplicas else { return [] }
+            let problem = "\(facts.semiSyncReplicas) are connected, and a commit waits for \(settings.awaitedReplicas) of them"
+            return [Finding("semi-sync replicas", problem, Cure(remark: "Switch semi-synchronous replication off on the others."))]
+        },
+    ]
+
     /// The values that Kingbus gives the variables of semi-synchronous replication at a primary, by their names in the newest MySQL.
     package static let semiSyncSettings: [(name: String, value: String)] = semiSync.dropFirst().map { ($0.name, $0.wanted) }
 
@@ -253,11 +308,21 @@ extension Requirement {
 
     private static let connections: [Requirement] = [
         variable(
-            "max_connect_errors", "at least 100, or skip_name_resolve=ON", [.upstream: .advice, .primary: .advice],
+            "max_connect_errors", "at least 100, or skip_name_resolve=ON", [.primary: .advice],
             "A server that stood still counts the connections that gave up on it, and can block the nodes' addresses.",
             reads: ["skip_name_resolve"]
         ) { value, facts in
             UInt64(value) ?? .max < 100 && facts["skip_name_resolve"] != "ON" ? facts.setting("max_connect_errors", to: "1000000") : nil
+        },
+        Requirement(
+            name: "max_connect_errors of an upstream", wanted: "at least 10000, or skip_name_resolve=ON", levels: [.upstream: .advice],
+            meaning:
+                "After this many interrupted connections in a row, the server blocks a host. Kingbus cannot pull from a host that is blocked.",
+            reads: []
+        ) { facts in
+            let name = "max_connect_errors"
+            guard let value = facts[name], UInt64(value) ?? .max < 10_000, facts["skip_name_resolve"] == "OFF" else { return [] }
+            return [Finding(name, is: value, facts.setting(name, to: "10000"))]
         },
         variable(
             "max_user_connections", "0, or at least 20", [.registered: .warning, .primary: .warning],
@@ -305,6 +370,9 @@ extension Requirement {
 }
 
 extension ServerFacts {
+    /// Whether it is a server of Amazon RDS or Aurora.
+    fileprivate var isRDS: Bool { self["aurora_version"] != nil || self["basedir"]?.hasPrefix("/rdsdbbin/") == true }
+
     /// A `server_id` that hardly any other server has. It comes from the `server_uuid`, so a hint stays the same.
     package var unusedServerID: UInt32 {
         // FNV-1a.

@@ -182,6 +182,8 @@ extension Requirement {
     ) -> Self {
         Self(name: name, wanted: wanted.joined(separator: ", "), levels: levels, meaning: meaning, reads: []) { facts in
             guard let grants = facts.grants, facts.release >= oldest else { return [] }
+            // SUPER allows the same statements.
+            let wanted = wanted.filter { $0 != "REPLICATION CLIENT" || !grants.has("SUPER") }
             let missing = wanted.filter { !grants.has($0) }.joined(separator: ", ")
             return grants.statement(for: wanted).map {
                 [Finding("privileges", "its user lacks \(missing)", Cure([$0], isForPrimary: true))]

@@ -115,7 +115,7 @@ struct AttachCommand: CtlCommand {
             var attachment = Attachment(replica: replica, status: try await client.get("/v1/status").decoded())
             if attachment.status.hasServers {
                 let answer = try await client.get("/v1/servers").decoded(ServersAnswer.self)
-                attachment.registered = answer.servers.first { $0.serverUUID == replica.serverUUID }
+                attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
                 attachment.primary = answer.primary.server
             }
             let unknown = try attachment.unknown()
@@ -134,7 +134,6 @@ struct AttachCommand: CtlCommand {
             throw ClusterError(.failure, objection, hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
         }
         try tryLogin(at: attachment.nodes, password)
-        do throws(ClientError) { try mysql.query("SET SESSION sql_mode = ''") } catch { throw ClusterError(error) }
         for statement in attachment.statements(user: replicaUser, password: password) {
             do throws(ClientError) { try mysql.query(statement) } catch {
                 let name = statement.split(separator: " ").prefix(2).joined(separator: " ")
@@ -181,32 +180,32 @@ struct AttachCommand: CtlCommand {
 
     /// Waits until the server has applied what the cluster has. The first transactions show whether the server's data fit them.
     private func waitUntilReplicating(_ mysql: MySQLConnection, _ attachment: Attachment) async throws(ClusterError) -> HostPort {
-        let words = ReplicationWords(of: attachment.replica.version)
+        var facts = attachment.replica.facts
         let wanted = try attachment.executed
         let deadline = ContinuousClock.now + Self.startTime
         var replicatingSince: ContinuousClock.Instant?
         while true {
-            let state: ReplicationState?
-            do throws(ClientError) { state = ReplicationState(try mysql.query(words.showStatus)) } catch { throw ClusterError(error) }
-            guard let state else { throw ClusterError(.failure, "\(mysql.endpoint): the server does not replicate") }
+            do throws(ClientError) { try facts.refresh(over: mysql) } catch { throw ClusterError(error) }
+            guard let state = facts.channel else { throw ClusterError(.failure, "\(mysql.endpoint): the server does not replicate") }
             // One successful check is not enough: the node may still refuse to send the transactions that the server requests.
-            if let since = replicatingSince, state.isReceiving, state.isApplying,
-                wanted.isSubset(of: state.executed) || .now >= since + Self.trialTime
+            if let since = replicatingSince, state.isConnected, state.isApplying,
+                wanted.isSubset(of: facts.executed) || .now >= since + Self.trialTime
             {
                 return state.source
             }
-            replicatingSince = state.isReceiving && state.isApplying ? replicatingSince ?? .now : nil
-            if let error = state.applyError, !state.isApplying {
+            replicatingSince = state.isConnected && state.isApplying ? replicatingSince ?? .now : nil
+            if !state.applierError.isEmpty, !state.isApplying {
                 throw ClusterError(
-                    .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerError ?? error)",
+                    .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerError ?? state.applierError)",
                     hint: "correct that there and start its replication again, or copy the data again from another replica")
             }
-            if let error = state.receiveError, error.code == .accessDenied {
-                throw ClusterError(.notPermitted, "\(mysql.endpoint) is refused: \(error.message)")
+            if state.receiverErrorCode == .accessDenied {
+                throw ClusterError(.notPermitted, "\(mysql.endpoint) is refused: \(state.receiverError)")
             }
             guard .now < deadline else {
                 throw ClusterError(
-                    .timedOut, "\(mysql.endpoint) does not replicate yet: \(state.receiveError?.message ?? "it is still connecting")",
+                    .timedOut,
+                    "\(mysql.endpoint) does not replicate yet: \(state.receiverError.isEmpty ? "it is still connecting" : state.receiverError)",
                     hint: "it keeps trying; SHOW REPLICA STATUS shows the state")
             }
             try? await Task.sleep(for: Self.pollInterval)

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 
 /// How a server is attached to the nodes of a cluster, if the cluster can serve it.
 struct Attachment {
@@ -21,15 +22,15 @@ struct Attachment {
     /// Transactions of the replica that the cluster does not have. If the replica did not commit them itself, the cluster may still receive
     /// them.
     func unknown() throws(ClusterError) -> (all: GTIDSet, isOwn: Bool) {
-        let unknown = replica.executed.subtracting(try executed)
-        return (unknown, unknown.entries.contains { "\($0.source)" == replica.serverUUID })
+        let unknown = replica.facts.executed.subtracting(try executed)
+        return (unknown, unknown.entries.contains { "\($0.source)" == replica.facts.serverUUID })
     }
 
     /// Transactions that the replica committed itself and no longer has. It would ignore them when they come back.
     func lost() throws(ClusterError) -> GTIDSet {
-        let missing = try executed.subtracting(replica.executed)
+        let missing = try executed.subtracting(replica.facts.executed)
         var lost = GTIDSet()
-        for entry in missing.entries where "\(entry.source)" == replica.serverUUID {
+        for entry in missing.entries where "\(entry.source)" == replica.facts.serverUUID {
             for range in entry.ranges { lost.insert(source: entry.source, tag: entry.tag, range: range) }
         }
         return lost
@@ -41,21 +42,22 @@ struct Attachment {
         func refuse(_ reason: String, _ hint: String) -> ClusterError {
             ClusterError(.failure, "the server cannot replicate from the cluster: \(reason)", hint: hint)
         }
-        guard replica.gtidMode == "ON" else {
-            throw refuse("it has gtid_mode=\(replica.gtidMode)", "set gtid_mode=ON there; kingbus-ctl doctor prints the statements")
+        let gtidMode = replica.facts["gtid_mode"] ?? "OFF"
+        guard gtidMode == "ON" else {
+            throw refuse("it has gtid_mode=\(gtidMode)", "set gtid_mode=ON there; kingbus-ctl doctor prints the statements")
         }
-        guard replica.serverID != 0, replica.serverID != status.serverID else {
+        guard replica.facts.serverID != 0, replica.facts.serverID != status.serverID else {
             throw refuse(
-                "the cluster has the same server_id, or it is 0: \(replica.serverID)", "change it there: SET PERSIST server_id = …")
+                "the cluster has the same server_id, or it is 0: \(replica.facts.serverID)", "change it there: SET PERSIST server_id = …")
         }
         // MySQL would report it only if the other server were the direct source.
         if let other = namesake {
             throw refuse(
-                "\(other) has the same server_id \(replica.serverID), and a replica silently skips transactions with its own",
+                "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips transactions with its own",
                 "change it there: SET PERSIST server_id = …")
         }
-        if let channel = replica.namedChannels.first {
-            let word = ReplicationWords(of: replica.version).replica
+        if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
+            let word = ReplicationWords(of: replica.facts.release).replica
             throw refuse(
                 "it has the replication channel '\(channel)', and only the default channel can be attached",
                 "if the cluster is to replace that channel, remove it first: STOP \(word) FOR CHANNEL \(SQLText.quoted(channel));"
@@ -90,14 +92,14 @@ struct Attachment {
                 "the cluster may be behind, or may not read from the primary; see kingbus-ctl status, and run the command again")
         }
         guard unknown.isEmpty else {
-            let reset = replica.version >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
+            let reset = replica.facts.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
             throw refuse(
                 "it has transactions that the cluster does not have: \(unknown)",
                 "copy the data again from another replica; if these transactions only made accounts, drop those that the primary has as well,"
                     + " and remove the transactions from its history instead: \(reset); SET GLOBAL gtid_purged ="
-                    + " '\(replica.executed.subtracting(unknown))'")
+                    + " '\(replica.facts.executed.subtracting(unknown))'")
         }
-        let purged = try status.set(status.purgedGTIDSet).subtracting(replica.executed)
+        let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
         guard purged.isEmpty else {
             throw refuse("it lacks transactions that the cluster has purged: \(purged)", "copy newer data from another replica first")
         }
@@ -106,9 +108,11 @@ struct Attachment {
     /// Another server with the replica's `server_id`, in words; nil if none is known.
     private var namesake: String? {
         let upstream = status.upstream
-        if upstream.serverID == replica.serverID, upstream.serverUUID != replica.serverUUID { return "the upstream" }
+        if upstream.serverID == replica.facts.serverID, upstream.serverUUID != replica.facts.serverUUID { return "the upstream" }
         // Tools have no server_uuid, and never become a primary.
-        let other = status.replicas.first { $0.serverID == replica.serverID && $0.serverUUID ?? replica.serverUUID != replica.serverUUID }
+        let other = status.replicas.first {
+            $0.serverID == replica.facts.serverID && $0.serverUUID ?? replica.facts.serverUUID != replica.facts.serverUUID
+        }
         return other.map { "the replica at \($0.address)" }
     }
 
@@ -119,7 +123,8 @@ struct Attachment {
             return false
         }
         // If the upstream replicates from this server, the transactions are on their way.
-        return source != replica.serverUUID && !replica.replicas.contains(source) && !gtids.entries.contains { "\($0.source)" == source }
+        return source != replica.facts.serverUUID && !replica.replicas.contains(source)
+            && !gtids.entries.contains { "\($0.source)" == source }
     }
 
     // MARK: - Statements
@@ -127,7 +132,7 @@ struct Attachment {
     /// The statement that lets the replica continue as before if one of ``statements(user:password:)`` fails; nil if nothing ran.
     var resumption: String? {
         guard !isPrimary, !replica.runningThreads.isEmpty else { return nil }
-        return "START \(ReplicationWords(of: replica.version).replica) \(replica.runningThreads.joined(separator: ", "))"
+        return "START \(ReplicationWords(of: replica.facts.release).replica) \(replica.runningThreads.joined(separator: ", "))"
     }
 
     /// The nodes' MySQL ports, as far as they are known. The first one has the fewest readers.
@@ -150,16 +155,17 @@ struct Attachment {
     ///   - password: nil for text that people read.
     func statements(user: String, password: String?) -> [String] {
         guard let first = nodes.first else { return [] }
-        let words = ReplicationWords(of: replica.version)
+        let words = ReplicationWords(of: replica.facts.release)
         let (change, source) = words.hasSource ? ("CHANGE REPLICATION SOURCE TO", "SOURCE") : ("CHANGE MASTER TO", "MASTER")
         var options = [
             "\(source)_HOST=\(SQLText.quoted(first.host))", "\(source)_PORT=\(first.port)", "\(source)_USER=\(SQLText.quoted(user))",
             "\(source)_PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")", "\(source)_AUTO_POSITION=1", "\(source)_CONNECT_RETRY=1",
         ]
         if words.hasSource { options += ["SOURCE_RETRY_COUNT=3", "SOURCE_CONNECTION_AUTO_FAILOVER=1"] }
-        if replica.version >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
+        if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
         let settings = (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
-        return isPrimary ? settings : (replica.isReplica ? ["STOP \(words.replica)"] : []) + settings + ["START \(words.replica)"]
+        return isPrimary
+            ? settings : (replica.facts.channel != nil ? ["STOP \(words.replica)"] : []) + settings + ["START \(words.replica)"]
     }
 
     /// Changes the replica's list of sources to the nodes. MySQL refuses to add a source that is there already.
@@ -187,18 +193,10 @@ struct Attachment {
         if !host.isLoopback, let local = nodes.first(where: { $0.isLoopback || $0.isWildcard }) {
             warnings.append("only the machine of the node can reach \(local); set --mysql-advertise there")
         }
-        if !ReplicationWords(of: replica.version).hasSource, nodes.count > 1 {
+        if !ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1 {
             warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
         }
-        if !replica.filters.isEmpty {
-            warnings.append(
-                "\(host) has replication filters, so it has GTIDs without their rows: \(replica.filters.joined(separator: ", "))")
-        }
-        if replica.delaySeconds > 0 { warnings.append("\(host) keeps its delay of \(replica.delaySeconds) s") }
-        if let errors = replica.skippedErrors {
-            warnings.append("\(host) skips transactions at errors (\(errors)), so its rows can differ from the primary's")
-        }
-        return warnings
+        return warnings + replica.findings.map { "\(host): \($0.problem). \($0.meaning)" }
     }
 }
 

@@ -17,6 +17,7 @@ struct DoctorCommand: CtlCommand {
 
             EXAMPLES
               kingbus-ctl doctor mysql://repl@db1:3306
+              kingbus-ctl doctor mysql://kingbus@db2:3306 --failover
               kingbus-ctl doctor mysql://repl@db1 --password-file repl.password | mysql -h db1 -u root -p
 
             EXIT CODES
@@ -27,6 +28,9 @@ struct DoctorCommand: CtlCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var server: ServerOptions
 
+    @Flag(help: "Also check what the server needs to be the primary among registered servers.")
+    var failover = false
+
     /// The result as `--output json` prints it.
     private struct JSONResult: Encodable {
         var server: String
@@ -36,16 +40,19 @@ struct DoctorCommand: CtlCommand {
 
     func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
         let mysql = try server.connect(logLevel: connection.logLevel)
-        let settings: ServerSettings
-        do throws(ClientError) { settings = try ServerSettings(of: mysql) } catch { throw ClusterError(error) }
-        let diagnosis = Diagnosis(of: settings)
-        let version = settings.variables["version"] ?? mysql.serverVersion
+        let facts: ServerFacts
+        let account: String
+        do throws(ClientError) {
+            facts = try ServerFacts(of: mysql)
+            account = try mysql.query("SELECT CURRENT_USER()").text(row: 0, column: 0) ?? ""
+        } catch { throw ClusterError(error) }
+        let diagnosis = Diagnosis(of: facts, forFailover: failover)
         switch connection.output {
         case .json:
-            let result = JSONResult(server: mysql.endpoint, version: version, findings: diagnosis.findings)
+            let result = JSONResult(server: mysql.endpoint, version: facts.version, findings: diagnosis.findings)
             Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
-            let title = "-- \(mysql.endpoint), version \(version), user \(settings.account)"
+            let title = "-- \(mysql.endpoint), version \(facts.version), user \(account)"
             let script = diagnosis.findings.isEmpty ? "-- nothing is to be done\n" : diagnosis.script
             Terminal.write(Array("\(title.onOneLine)\n\n\(script)".utf8))
         }
