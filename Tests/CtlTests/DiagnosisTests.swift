@@ -140,6 +140,7 @@ import Testing
             (["max_connect_errors": "100", "skip_name_resolve": "OFF"], ["max_connect_errors"]),
             (["max_connect_errors": "100", "skip_name_resolve": "ON"], []),
             (["rpl_semi_sync_source_enabled": nil, "rpl_semi_sync_master_enabled": "ON"], ["semi-sync plugin"]),
+            (["version_comment": "Kingbus binlog server 0.4.0", "sync_binlog": "0"], ["version"]),
             (["aurora_version": "3.05.2"], ["binlog retention hours"]), (["basedir": "/rdsdbbin/mysql/"], ["binlog retention hours"]),
         ] as [([String: String?], [String])])
     func kinds(changes: [String: String?], names: [String]) {

@@ -18,9 +18,9 @@ extension Requirement {
     // MARK: - Identity
 
     private static let identity: [Requirement] = [
-        variable("version", "MySQL 5.6.5 or newer", [.upstream: .obstacle], "Kingbus needs a MySQL server with GTIDs.") { version, _ in
+        variable("version", "MySQL 5.6.5 or newer", [.upstream: .obstacle], "Kingbus needs a MySQL server with GTIDs.") { version, facts in
             let release = ServerVersion(parsing: version)
-            if version.contains("kingbus") { return Cure(remark: "This is a node of a Kingbus cluster. Name a MySQL server.") }
+            if facts.isKingbus { return Cure(remark: "This is a node of a Kingbus cluster. Name a MySQL server.") }
             if release.isMariaDB { return Cure(remark: "The GTIDs of MariaDB are different. Use a MySQL server.") }
             return release < ServerVersion(5, 6, 5) ? Cure(remark: "MySQL has them since 5.6.5. Use a newer server.") : nil
         },

@@ -10,12 +10,17 @@ extension ServerFacts {
     package init(of connection: MySQLConnection) throws(ClientError) {
         self.init()
         version = connection.serverVersion
-        let isMySQL = !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !version.contains("kingbus")
-        if isMySQL { try connection.useStandardSession() }
+        var refusal: ClientError?
+        do throws(ClientError) { if isMySQL { try connection.useStandardSession() } } catch {
+            // A node of Kingbus greets with the version of its upstream. Only version_comment shows what it is.
+            guard error.code == .server(.unknownSystemVariable) else { throw error }
+            refusal = error
+        }
         let names = Requirement.variables.flatMap { [$0, ReplicationWords.oldName(of: $0)] } + Self.stateVariables
         variables = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(Self.list(Set(names))))").namedValues
         version = variables["version"] ?? version
         guard isMySQL else { return }
+        if let refusal { throw refusal }
         grants = try Grants(of: connection)
         if self["log_bin"] == "ON", let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
         {
@@ -30,6 +35,11 @@ extension ServerFacts {
         }
         try refresh(over: connection, waits: true)
     }
+
+    private var isMySQL: Bool { !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !isKingbus }
+
+    /// Whether it is a node of a Kingbus cluster.
+    var isKingbus: Bool { version.contains("kingbus") || variables["version_comment"]?.hasPrefix("Kingbus") == true }
 
     /// Asks again for all that can change at any moment: everything but privileges, options that need a restart, and the error log.
     ///
@@ -62,7 +72,7 @@ extension ServerFacts {
     // MARK: - Questions that look up no privileges
 
     private static let stateVariables = [
-        "version", "server_uuid", "server_id", "read_only", "super_read_only", "offline_mode", "max_connections",
+        "version", "version_comment", "server_uuid", "server_id", "read_only", "super_read_only", "offline_mode", "max_connections",
     ]
 
     private mutating func readVariables(_ connection: MySQLConnection) throws(ClientError) {
