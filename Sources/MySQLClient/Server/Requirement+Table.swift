@@ -215,7 +215,7 @@ extension Requirement {
             name: "plugin_load_add", wanted: "semisync_source.so or semisync_master.so", levels: [.upstream: .advice, .primary: .obstacle],
             meaning: "Without this plugin, commits cannot wait until Kingbus has them.", reads: [semiSyncSwitch]
         ) { facts in
-            guard facts[semiSyncSwitch] == nil, !facts.variables.isEmpty else { return [] }
+            guard facts[semiSyncSwitch] == nil, facts["version"] != nil else { return [] }
             let file = facts.release >= ServerVersion(8, 0, 26) ? "semisync_source.so" : "semisync_master.so"
             return [Finding("semi-sync", "semi-synchronous replication is missing", Cure(option: .write("plugin_load_add=\(file)")))]
         },
@@ -365,7 +365,7 @@ extension Requirement {
             "A former primary waits for a person if undoing its own changes would fire a trigger."),
         privileges(
             "privileges for tagged GTIDs", ["TRANSACTION_GTID_TAG"], from: ServerVersion(8, 3, 0), [.primary: .advice],
-            "A former primary with a tagged GTID of its own cannot replicate again."),
+            "A former primary with a tagged GTID of its own cannot replicate again. Grant it only if all servers run MySQL 8.3 or newer."),
     ]
 }
 

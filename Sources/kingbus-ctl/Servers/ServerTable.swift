@@ -39,6 +39,6 @@ struct ServerTable {
     /// For the problem "it cannot …" of db2, the text of the alert is "db2 cannot …".
     private func isKnown(_ problem: String, at server: ServerStatus) -> Bool {
         let words = problem.hasPrefix("it ") ? problem.dropFirst(3) : problem[...]
-        return alerts.contains { $0.message.contains(server.name) && $0.message.contains(words) }
+        return alerts.contains { $0.message.contains(server.name) && "\($0.message). \($0.hint)".contains(words) }
     }
 }

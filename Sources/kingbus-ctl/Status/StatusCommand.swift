@@ -69,7 +69,7 @@ extension StatusAnswer {
         // A removed node does not know the state of the cluster.
         if let removal { return [removal.message.withHint(removal.hint)] }
         var complaints: [String] = []
-        if !hasLeader { complaints.append("there is no leader") }
+        if !hasLeader { complaints.append(alerts.first { $0.code == "no_leader" }?.message ?? "there is no leader") }
         for member in members where !member.reachable { complaints.append("member \(member.name) is not reachable") }
         if let host = upstream.host, !host.isEmpty, upstream.state != .running {
             complaints.append("the upstream \(host) is \(upstream.state)" + (upstream.reason.map { ": \($0)" } ?? ""))

@@ -117,6 +117,29 @@ struct ClusterView: Sendable {
             && reports.allSatisfy { $0?.failover?.silent.contains(server) == true }
     }
 
+    /// What the members have last seen at the primary, the newest answer first.
+    private func sightings(of primary: String) -> [FailoverReport.Primary] {
+        membership.members.compactMap { member in
+            guard var seen = report(of: member)?.failover?.primary, seen.name == primary else { return nil }
+            seen.ageSeconds += silentSeconds(member) ?? 0
+            seen.isWritable = seen.isWritable && isReachable(member)
+            return seen
+        }.sorted { $0.ageSeconds < $1.ageSeconds }
+    }
+
+    /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
+    ///
+    /// - Parameter log: every committed transaction.
+    func doubt(about primary: String, log: GTIDSet) -> String? {
+        guard let seen = sightings(of: primary).first else { return "it has not answered any node since the nodes started" }
+        // While commits wait for the cluster, the server executes no transaction before the log has it.
+        let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
+        return seen.doubt ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
+    }
+
+    /// Whether a member has just seen that clients can commit at the primary.
+    func isWritable(_ primary: String) -> Bool { sightings(of: primary).contains(where: \.isWritable) }
+
     /// The members that get a sign of life from a server.
     func members(reaching server: String) -> [String] {
         membership.members.filter { member in
@@ -180,7 +203,9 @@ struct ClusterView: Sendable {
             ? "A leader will be elected within seconds."
             : "A majority of the \(voters.count) voters must run: start \(needed < missing.count ? "\(needed) of " : "")\(names). If their data is "
                 + "lost, kingbus-ctl recover --help shows how to continue without them."
-        return [AlertAnswer(code: "no_leader", message: "there is no leader", hint: hint)]
+        // A node keeps such a connection only to a primary whose commits wait for the cluster.
+        let effect = own.canPull == true ? ", so commits at the primary wait until a majority of the nodes runs" : ""
+        return [AlertAnswer(code: "no_leader", message: "there is no leader" + effect, hint: hint)]
     }
 
     private func alerts(of member: Member) -> [AlertAnswer] {

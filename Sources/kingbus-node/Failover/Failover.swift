@@ -11,8 +11,8 @@ import Synchronization
 /// Chooses the primary among the registered MySQL servers, and brings former ones back. Each node watches the servers; only the leader changes
 /// anything.
 ///
-/// ``FailoverDecision`` decides, and one thread carries its decisions out, one at a time. It waits for servers, so it must not be a thread that
-/// others use.
+/// ``FailoverDecision`` decides on one thread, which also writes the steps to the log. Each task has a thread of its own, so that a slow server never
+/// delays the decisions about another one.
 final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; only the thread uses `memory`.
     private struct Shared {
         var isStopped = false
@@ -20,6 +20,18 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         /// The step that this node has written as the leader of a term.
         var ownStep: (step: PrimaryStep, term: UInt64)?
         var status = FailoverStatus()
+        /// What ends each task that runs.
+        var tasks: [ObjectIdentifier: Stopper] = [:]
+        var endedTasks: [EndedTask] = []
+    }
+
+    private struct EndedTask {
+        var task: ServerTask
+        /// The server at which it ran.
+        var server: String
+        var outcome: ServerTask.Outcome
+        var term: UInt64
+        var endedAt = NIODeadline.now()
     }
 
     /// The longest pause between two decisions, in milliseconds.
@@ -34,12 +46,14 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     private let tools: ServerTools
     /// The address at which replicas connect to this node.
     private let address: HostPort?
-    private var isSilentForMajority: @Sendable (String) -> Bool = { _ in false }
+    private var cluster: (@Sendable () -> ClusterView)?
     private var onChange: @Sendable () -> Void = {}
     private let logger: Logger
     private let monitor = Monitor()
     private var shared = Shared()
     private var memory = FailoverMemory()
+    /// The term to which ``memory`` belongs; nil if this node does not lead.
+    private var memoryTerm: UInt64?
     private var thread: WorkerThread?
 
     init(consensus: Consensus, upstream: Upstream, sealer: Sealer, address: HostPort?, logger: Logger) {
@@ -49,7 +63,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         self.sealer = sealer
         self.address = address
         self.logger = logger
-        watch = ServerWatch(logger: logger)
+        watch = ServerWatch(logger: logger) { [committed = consensus.committed] in committed.snapshot.state.requiredOfServers }
         tools = ServerTools(
             folder: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
     }
@@ -65,22 +79,35 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     var report: FailoverReport {
         let status = monitor.locked { shared.status }
         return FailoverReport(
-            silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds)
+            silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds,
+            primary: primaryReport)
+    }
+
+    private var primaryReport: FailoverReport.Primary? {
+        // Read the answers before the log. Otherwise a transaction that arrives in between would look like a surplus.
+        let (last, recent) = (watch.lastAnswers, watch.answers)
+        let state = committed.snapshot.state
+        guard let server = state.settings.failover.openPrimary, let answer = last[server.name] else { return nil }
+        return FailoverReport.Primary(
+            name: server.name, ageSeconds: Double((NIODeadline.now() - answer.askedAt).nanoseconds) / 1e9,
+            doubt: server.reasonToLeaveAlone(answer.facts) ?? answer.facts.weaknesses.first,
+            unstored: "\(answer.facts.executed.subtracting(state.executed))",
+            isWritable: recent[server.name].map { server.reasonNotToWrite($0) == nil } ?? false)
     }
 
     private var openPrimary: String? { committed.snapshot.state.settings.failover.openPrimary?.name }
 
     /// Whether commits at the primary wait for an ACK, according to its last answer to this node.
-    var isAwaited: Bool { openPrimary.flatMap(watch.lastFacts)?.waitsForACK ?? false }
+    var isAwaited: Bool { openPrimary.flatMap { watch.lastAnswers[$0] }?.facts.waitsForACK ?? false }
 
     /// The name of the primary if it gives this node no sign of life; otherwise nil.
     var silentPrimary: String? { openPrimary.flatMap { watch.silent.contains($0) ? $0 : nil } }
 
     /// - Parameters:
-    ///   - isSilentForMajority: whether a majority of the voters gets no answer from a server, and no voter that can be reached gets one.
+    ///   - cluster: returns what the members report.
     ///   - onChange: called on any thread if ``report`` may have changed.
-    func start(isSilentForMajority: @escaping @Sendable (String) -> Bool, onChange: @escaping @Sendable () -> Void) {
-        self.isSilentForMajority = isSilentForMajority
+    func start(cluster: @escaping @Sendable () -> ClusterView, onChange: @escaping @Sendable () -> Void) {
+        self.cluster = cluster
         self.onChange = onChange
         settingsChanged(committed.snapshot.state.settings.failover)
         watch.onChange { [weak self] in
@@ -96,10 +123,11 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
             shared.isStopped = true
             monitor.changed()
         }
-        tools.stopper.stop()
         watch.stop()
         thread?.join()
         thread = nil
+        stopTasks()
+        monitor.locked { while !shared.tasks.isEmpty { _ = monitor.wait(until: .inMilliseconds(Self.interval)) } }
     }
 
     /// The cluster's settings have changed, or a server has answered differently.
@@ -137,11 +165,13 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
             }
             if isStopped { return }
             let role = consensus.currentRole
-            guard role.isLeader else {
-                memory = FailoverMemory()
+            let term = role.isLeader ? role.term : nil
+            if term != memoryTerm {
+                (memory, memoryTerm) = (FailoverMemory(), term)
+                stopTasks()
                 monitor.locked { shared.status = FailoverStatus() }
-                continue
             }
+            guard role.isLeader else { continue }
             // One decision often allows the next at once.
             while decide(in: role.term) {}
         }
@@ -151,6 +181,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     ///
     /// - Returns: whether the next decision can be made at once.
     private func decide(in term: UInt64) -> Bool {
+        for ended in monitor.locked({ exchange(&shared.endedTasks, with: []) }) where ended.term == term { take(ended) }
         let view = viewWithMemory(in: term)
         guard !monitor.locked({ shared.isStopped }) else { return false }
         guard let epoch = view.settings.primary?.epoch else {
@@ -171,8 +202,8 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         case .perform(let task, let name):
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
-            perform(task, at: target, epoch: epoch, term: term)
-            return false
+            begin(task, at: target, term: term)
+            return true
         }
     }
 
@@ -192,13 +223,14 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         let answers = watch.answers
         let state = committed.snapshot.state
         let settings = state.settings.failover
-        var view = FailoverDecision.View(
-            settings: settings, log: state.executed,
-            required: state.executed.subtracting(state.lost).subtracting(state.settings.upstream.acceptedLoss))
+        var view = FailoverDecision.View(settings: settings, log: state.executed, required: state.requiredOfServers)
         view.facts = answers.mapValues(\.facts)
+        view.progress = answers.mapValues(\.progress)
+        view.serverIDs = watch.lastAnswers.mapValues(\.facts.serverID)
         if let primary = settings.primary.flatMap({ settings[$0.server] }) {
-            view.isPrimarySilent = isSilentForMajority(primary.name)
-            view.doubt = watch.lastFacts(of: primary.name)?.weaknesses.first
+            let cluster = cluster?()
+            view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
+            view.doubt = cluster?.doubt(about: primary.name, log: state.executed)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
         }
         view.isPulling = upstream.status.state == .running
@@ -296,11 +328,11 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         switch change {
         case .keep: logger.notice("the change of the primary is given up; the present one stays", metadata: metadata)
         case .trust: logger.notice("the primary has the transactions again that it had lost", metadata: metadata)
-        case .close(let cause): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
+        case .close(let cause, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .standing(.held, let name, _, let reason):
-            logger.error("\(name) cannot replicate before a person decides: \(reason)", metadata: metadata)
+            logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _):
             // Earlier failures at this server no longer matter.
             if standing == .member { note { $0.ended(at: name, failure: nil, at: .now()) } }
@@ -310,38 +342,38 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
 
     // MARK: - Tasks at servers
 
-    private func perform(_ task: ServerTask, at target: ServerTarget, epoch: UInt64, term: UInt64) {
-        let name = target.name
-        var failure: ServerTaskError?
-        do throws(ServerTaskError) { try task.perform(at: target) } catch { failure = error }
-        note { $0.ended(at: name, failure: failure?.reason, at: .now()) }
-        let primary = committed.snapshot.state.settings.failover.primary
-        memory.ended(at: name, hasFailed: failure != nil, isCandidate: primary?.server == name && primary?.step == .chosen, at: .now())
-        watch.ask(name, forAll: task == .open)
-        guard let failure else {
-            if case .undo = task { undone(name, epoch: epoch, term: term) }
-            // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
-            if task == .endReplication || task == .open { upstream.tryAgain() }
-            return
-        }
-        logger.warning("\(name): \(failure.reason)", metadata: ["task": "\(task.name)"])
-        if failure.needsPerson { _ = record(.standing(.held, of: name, reason: failure.reason), epoch: epoch, term: term) }
+    private func begin(_ task: ServerTask, at server: ServerTarget, term: UInt64) {
+        var target = server
+        target.tools.stopper = Stopper()
+        let id = ObjectIdentifier(target.tools.stopper)
+        memory.began(task, for: task.owner(at: target.name))
+        monitor.locked { shared.tasks[id] = target.tools.stopper }
+        WorkerThread { [self, target] in
+            let ended = EndedTask(task: task, server: target.name, outcome: task.perform(at: target), term: term)
+            monitor.locked {
+                shared.tasks[id] = nil
+                shared.endedTasks.append(ended)
+                shared.isWoken = true
+                monitor.changed()
+            }
+        }.detach()
     }
 
-    /// Asks the server for its GTID set, and stores which undone transactions are still in it. Waits for the answer for up to five seconds.
-    private func undone(_ name: String, epoch: UInt64, term: UInt64) {
-        let begin = NIODeadline.now()
+    /// Interrupts all tasks. The next leader repeats them.
+    private func stopTasks() { for stopper in monitor.locked({ Array(shared.tasks.values) }) { stopper.stop() } }
+
+    private func take(_ ended: EndedTask) {
+        let (name, failure) = (ended.task.owner(at: ended.server), ended.outcome.failure)
+        memory.ended(for: name, with: ended.outcome, at: ended.endedAt)
+        // A server that is held has the reason in the log.
+        note { $0.ended(at: name, failure: failure?.needsPerson == true ? nil : failure?.reason, at: .now()) }
         watch.ask(name)
-        while NIODeadline.now() - begin < .seconds(5) {
-            if let answer = watch.answers[name], answer.askedAt > begin {
-                let state = committed.snapshot.state
-                let earlier = state.settings.failover[name]?.surplus ?? GTIDSet()
-                let surplus = answer.facts.executed.subtracting(state.executed).union(earlier)
-                _ = record(.standing(.undone, of: name, surplus: surplus), epoch: epoch, term: term)
-                return
-            }
-            _ = monitor.locked { monitor.wait(until: .inMilliseconds(50)) }
+        if let failure { return logger.warning("\(name): \(failure.reason)", metadata: ["task": "\(ended.task.name)"]) }
+        if ended.task.isRestoring {
+            logger.notice("\(name): settings that Kingbus needs are set", metadata: ["goal": "\(ended.task.goal)"])
         }
+        // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
+        if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }
     }
 
     /// Waits for an answer from another thread.
@@ -352,6 +384,11 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         ask { waiter.answer($0) }
         return waiter.wait(until: .inMilliseconds(10_000))
     }
+}
+
+extension LogState {
+    /// The transactions that every server must get. This leaves out those that the cluster never got, and those whose loss a person has accepted.
+    fileprivate var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
 }
 
 /// Hands a value from one thread to another one that waits for it.

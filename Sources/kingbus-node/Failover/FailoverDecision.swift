@@ -1,6 +1,7 @@
 import Common
+import MySQLClient
 
-/// Decides what the leader does next with the primary and the former primaries. It is a value without IO or a clock.
+/// Decides what the leader does next with the registered servers. It is a value without IO or a clock.
 ///
 ///     switch FailoverDecision(view).next {
 ///     case .change(let change): …        // one entry of the log
@@ -9,7 +10,7 @@ import Common
 ///     }
 ///
 /// Everything that must survive a change of the leader is in ``FailoverSettings``. So a new leader gets the same answer, and repeats at most one
-/// task.
+/// task at each server.
 struct FailoverDecision {
     /// What the leader knows.
     struct View: Sendable {
@@ -22,10 +23,14 @@ struct FailoverDecision {
         /// The last answer of each server that answers, if it is newer than the last task at that server. In ``PrimaryStep/Step/closed`` and later
         /// steps the log no longer grows, so that answers can be compared with it.
         var facts: [String: ServerFacts] = [:]
+        /// What the answers of each server have shown over time.
+        var progress: [String: ServerProgress] = [:]
+        /// The `server_id` of each server in its last answer, however old.
+        var serverIDs: [String: UInt32] = [:]
         /// Whether a majority of the voters gets no answer from the primary, and no voter that can be reached gets one.
         var isPrimarySilent = false
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
-        /// answer, which may be old.
+        /// answer to any node, which may be old.
         var doubt: String?
         /// Whether the cluster pulls from the primary at the moment.
         var isPulling = false
@@ -39,10 +44,26 @@ struct FailoverDecision {
         var failed: Set<String> = []
         /// The servers with a task that failed and must not be repeated yet.
         var resting: Set<String> = []
+        /// The servers at which a setting was restored just now. If that had no effect, it must not be repeated at once.
+        var restored: Set<String> = []
+        /// The task that is under way for each server.
+        var running: [String: ServerTask] = [:]
+        /// What this leader's tasks have shown about each server.
+        var evidence: [String: Evidence] = [:]
         /// The address at which replicas connect to this node.
         var address: HostPort?
         /// Seconds since 1970.
         var now: UInt64 = 0
+    }
+
+    /// What tasks have shown about the transactions that only one server has.
+    struct Evidence: Hashable, Sendable {
+        /// Transactions that no client can miss: no client was told that they are committed, or they change no data.
+        var expendable = GTIDSet()
+        /// The transactions that the last task has undone; nil if it was another task.
+        var undone: GTIDSet?
+        /// Why the last task cannot succeed before a person has done something.
+        var reasonToHold: String?
     }
 
     enum Action: Hashable, Sendable {
@@ -56,7 +77,8 @@ struct FailoverDecision {
         case keep
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
-        case close(PrimaryStep.Cause)
+        /// - Parameter doubt: ``View/doubt``, which is stored with the primary.
+        case close(PrimaryStep.Cause, target: String = "", doubt: String? = nil)
         case choose(String)
         case open(String)
         case standing(RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "")
@@ -64,7 +86,7 @@ struct FailoverDecision {
         /// - Parameter epoch: the epoch of the view that led to this change.
         /// - Returns: false if the settings have changed since, so that it no longer fits.
         func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
-            guard settings.failover.primary?.epoch == epoch else { return false }
+            guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
             switch self {
             case .keep: return settings.keepPrimary(at: now)
             case .trust(let serverUUID):
@@ -72,7 +94,9 @@ struct FailoverDecision {
                 settings.upstream.blocks.removeAll { $0.serverUUID == serverUUID }
                 settings.upstream.version += 1
                 return true
-            case .close(let cause): return settings.closePrimary(of: epoch, because: cause, at: now)
+            case .close(let cause, let target, let doubt):
+                return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
+                    && settings.setStanding(.left, of: primary.server, reason: doubt ?? "")
             case .choose(let name): return settings.choosePrimary(name, of: epoch, at: now)
             case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
             case .standing(let standing, let name, let surplus, let reason):
@@ -91,34 +115,45 @@ struct FailoverDecision {
     static let candidatePatience = 3.0
 
     let view: View
+    /// ``View/facts``, without those of servers that Kingbus must not change.
+    let facts: [String: ServerFacts]
 
-    init(_ view: View) { self.view = view }
+    init(_ view: View) {
+        self.view = view
+        facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil }
+    }
 
     var next: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
         switch primary.step {
-        case .open: return keepOpen(primary) ?? bringBack() ?? .wait(for: "")
+        case .open: return keepOpen(primary) ?? tendOthers() ?? runningTask ?? .wait(for: "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
-        case .closed: return choose(besides: view.failed) ?? bringBack() ?? .wait(for: "a server that can become the primary")
+        case .closed: return choose(besides: view.failed) ?? tendOthers() ?? .wait(for: "a server that can become the primary")
         case .chosen: return prepare(primary)
         }
     }
+
+    private var runningTask: Action? { view.running.keys.min().flatMap(waitForTask) }
+
+    /// Nil if no task is under way for the server.
+    func waitForTask(of name: String) -> Action? { view.running[name].map { .wait(for: "\(name) to \($0.goal)") } }
 
     // MARK: - The present primary
 
     /// - Returns: nil if there is nothing to do.
     private func keepOpen(_ primary: PrimaryStep) -> Action? {
-        guard let facts = view.facts[primary.server] else { return view.isPrimarySilent ? replace(because: .silence) : nil }
-        guard !view.resting.contains(primary.server) else { return nil }
+        let name = primary.server
+        guard let facts = facts[name] else { return view.isPrimarySilent ? replace(because: .silence) : nil }
+        guard !view.resting.contains(name), view.running[name] == nil else { return nil }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
         if isNew, !view.required.isSubset(of: facts.executed) {
             // It has lost transactions, and would use their GTIDs again. Another server that has them can become the primary at once.
-            return replace(because: .loss) ?? getBack(on: primary.server, facts)
+            return replace(because: .loss) ?? getBack(on: name, facts)
         }
         // After a restart it may be a replica at first.
-        if facts.isReplicating { return .perform(.endReplication, on: primary.server) }
+        if facts.isReplicating { return .perform(.endReplication, on: name) }
         // If it accepted writes that Kingbus had not allowed, it may have used the lost GTIDs for other transactions. Then do not trust it.
         if view.isBarred, facts.isReadOnly || facts.waitsForACK, view.required.isSubset(of: facts.executed),
             facts.executed.isSubset(of: view.log)
@@ -126,13 +161,14 @@ struct FailoverDecision {
             return .change(.trust(serverUUID: facts.serverUUID))
         }
         if isNew {
-            guard facts.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(primary.server)") }
-            return .perform(.open, on: primary.server)
+            guard facts.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
+            return closeOthers(besides: name) ?? .perform(.open, on: name)
         }
-        // Somebody has changed settings that Kingbus made when it opened the server. Restore them only while the cluster pulls. Otherwise commits
-        // would wait for an ACK that nobody sends.
-        let isAsOpened = facts.waitsForACK && facts.persisted.isSuperset(of: ServerFacts.startSettings.keys)
-        return !isAsOpened && !facts.isReadOnly && view.isPulling ? .perform(.open, on: primary.server) : nil
+        // Somebody has changed settings that Kingbus made when it opened the server.
+        guard !view.restored.contains(name) else { return nil }
+        // Without a connection, commits would wait for an ACK that nobody sends.
+        if view.isPulling, !facts.waitsForACK || !facts.wrongSemiSyncSettings.isEmpty { return .perform(.restoreWaiting, on: name) }
+        return facts.startsClosed ? nil : .perform(.restorePrimary, on: name)
     }
 
     /// Lets a primary get its lost transactions back from the cluster. This is necessary if no other server can take its place.
@@ -142,12 +178,12 @@ struct FailoverDecision {
         if facts.canGetBack, let server = view.settings[name] {
             return .perform(.replicate(gettingBack: lostTransactions(of: server, facts)), on: name)
         }
-        return bringBack() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
+        return tendOthers() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
     }
 
     private func replace(because cause: PrimaryStep.Cause) -> Action? {
         guard cause == .request || reasonNotToReplace == nil, !candidates(besides: primaryName).isEmpty else { return nil }
-        return .change(.close(cause))
+        return .change(.close(cause, doubt: view.doubt))
     }
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
@@ -156,20 +192,50 @@ struct FailoverDecision {
         guard view.settings.mayChangeAutomatically(at: view.now) else {
             return "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so a person has to decide"
         }
+        if let other = writableServers(besides: primaryName).first(where: isPromotedByHand) {
+            return "\(other) accepts writes, so a person has to decide"
+        }
         return view.doubt.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
     }
 
     private var primaryName: Set<String> { Set([view.settings.primary?.server].compactMap(\.self)) }
 
+    // MARK: - Only one server accepts writes
+
+    /// The replicas that accept writes. Former primaries are not among them: their commits wait, and Kingbus closes them.
+    private func writableServers(besides excluded: Set<String>) -> [String] {
+        view.settings.servers.filter {
+            !excluded.contains($0.name) && [.member, .held].contains($0.standing) && facts[$0.name]?.isReadOnly == false
+        }
+        .map(\.name)
+    }
+
+    /// Whether clients may use a writable replica as their primary. Then it is not for Kingbus to end their writes.
+    func isPromotedByHand(_ name: String) -> Bool {
+        facts[name].map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
+    }
+
+    /// What must happen before a server is opened; nil if no other one accepts writes.
+    private func closeOthers(besides name: String) -> Action? {
+        guard let other = writableServers(besides: [name]).first else { return nil }
+        guard isPromotedByHand(other) || view.resting.contains(other) else {
+            return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
+        }
+        return tendOthers() ?? .wait(for: "\(other) to become read-only")
+    }
+
     // MARK: - A planned change
 
     private func leave(_ primary: PrimaryStep) -> Action {
         let name = primary.server
-        guard let old = view.facts[name] else {
+        guard let old = facts[name] else {
             return (view.isPrimarySilent ? replace(because: .request) : nil) ?? .wait(for: name)
         }
+        if let wait = waitForTask(of: name) { return wait }
         // Give up a change that another leader began: it may be old. The person who requested the change can request it again.
         guard view.isOwnStep, view.stepAge < Self.leavingPatience, !view.resting.contains(name) else {
+            // It may have restarted in the meantime, and lost transactions.
+            if old.isYetToBeOpened { return .change(.keep) }
             if old.isReadOnly { return .perform(.open, on: name) }
             // A statement of an earlier leader may still wait for a lock there, and make the server read-only later.
             return view.isOwnStep || view.stepAge >= Self.lockPatience ? .change(.keep) : .wait(for: "an earlier change to end")
@@ -187,66 +253,7 @@ struct FailoverDecision {
 
     // MARK: - The next primary
 
-    /// Servers that can become the primary, the best one first.
-    func candidates(besides excluded: Set<String>) -> [String] {
-        let target = view.settings.primary?.target ?? ""
-        let oldest = view.facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
-        return view.settings.servers
-            .filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil }
-            .map { server in
-                let facts = view.facts[server.name] ?? ServerFacts()
-                return (
-                    server, hasSurplus: !facts.executed.isSubset(of: view.log), isNewer: facts.releaseSeries > oldest,
-                    missing: view.required.subtracting(facts.executed).count
-                )
-            }
-            .sorted { left, right in
-                let (isLeftTarget, isRightTarget) = (left.0.name == target, right.0.name == target)
-                if isLeftTarget != isRightTarget { return isLeftTarget }
-                if left.hasSurplus != right.hasSurplus { return right.hasSurplus }
-                // A server of an older release series may not be able to replicate from it.
-                if left.isNewer != right.isNewer { return right.isNewer }
-                if left.0.priority != right.0.priority { return left.0.priority > right.0.priority }
-                return (left.missing, left.0.name) < (right.missing, right.0.name)
-            }
-            .map(\.0.name)
-    }
-
-    /// Why a server cannot become the primary now; nil if it can. A server that lacks transactions can become the primary, because it gets them from
-    /// the cluster first.
-    func reasonNotToChoose(_ server: RegisteredServer) -> String? {
-        guard server.priority > 0 else { return "its priority is 0" }
-        guard let facts = view.facts[server.name] else { return "it does not answer" }
-        if let obstacle = facts.obstacles.first { return obstacle }
-        guard lostTransactions(of: server, facts).isEmpty else { return "it has lost transactions that it committed itself" }
-        let surplus = facts.executed.subtracting(view.log)
-        guard surplus.isEmpty || canReturn(server, facts) else { return "it has transactions that the cluster does not have: \(surplus)" }
-        guard server.surplus.isSubset(of: view.log) else {
-            // As the primary, it would use these GTIDs for other transactions.
-            return "the GTIDs of transactions that it has undone are not used yet: \(server.surplus.subtracting(view.log))"
-        }
-        guard server.standing == .member || server.standing != .held && !facts.isOpen else {
-            return "it was the primary, and does not replicate again yet"
-        }
-        if let channel = facts.channel, !channel.isApplying, !channel.error.isEmpty {
-            return "its replication has stopped: \(channel.error)"
-        }
-        return nil
-    }
-
-    /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.
-    private func canReturn(_ server: RegisteredServer, _ facts: ServerFacts) -> Bool {
-        (server.standing == .left || server.standing == .fenced) && !facts.isOpen && view.settings.openPrimary == nil
-            && view.required.isSubset(of: facts.executed)
-    }
-
-    /// Transactions that the server committed itself and does not have any more. If they come back from the cluster, MySQL ignores them, because
-    /// they have its own server_id.
-    private func lostTransactions(of server: RegisteredServer, _ facts: ServerFacts) -> GTIDSet {
-        view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
-    }
-
-    private func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: view.facts[name]?.executed ?? GTIDSet()) }
+    private func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: facts[name]?.executed ?? GTIDSet()) }
 
     private func choose(besides excluded: Set<String>) -> Action? {
         // If all have failed, try them again.
@@ -255,27 +262,34 @@ struct FailoverDecision {
 
     private func prepare(_ primary: PrimaryStep) -> Action {
         let name = primary.server
-        let facts = view.facts[name]
-        let isUsable =
-            facts.map { facts in
-                facts.executed.isSubset(of: view.log) || view.settings[name].map { canReturn($0, facts) } == true
-            } ?? false
+        let facts = facts[name]
+        let others = candidates(besides: view.failed.union([name]))
+        // A person has named another server while the change waited.
+        if others.first == primary.target, self.facts[primary.target]?.isLocked == false,
+            !hasEverything(name) || isPromotedByHand(primary.target)
+        {
+            return .change(.choose(primary.target))
+        }
+        // Somebody may have changed it, or its priority, since it was chosen.
+        let isUsable = view.settings[name].map { reasonNotToOpen($0) == nil } ?? false
         if !isUsable || view.failed.contains(name) {
             if facts == nil, !view.failed.contains(name), view.stepAge < Self.candidatePatience { return .wait(for: name) }
-            if let other = candidates(besides: view.failed.union([name])).first { return .change(.choose(other)) }
+            if let other = others.first { return .change(.choose(other)) }
         }
         guard let facts, isUsable, !view.resting.contains(name) else {
-            return bringBack() ?? .wait(for: "\(name), or another server that can become the primary")
+            return tendOthers() ?? .wait(for: "\(name), or another server that can become the primary")
         }
+        if let wait = waitForTask(of: name) { return wait }
         guard view.required.isSubset(of: facts.executed) else {
             // Somebody has switched this on. The server applies nothing while it waits for ACKs.
             if facts.waitsForACK { return .perform(.fence, on: name) }
             // It may need a long time to get them, or never get them.
-            let channel = facts.channel ?? ServerFacts.Channel()
-            let others = candidates(besides: view.failed.union([name]))
-            // If the applier has an error, choose any other candidate, even one that lacks transactions: that one may only need another source.
+            let channel = facts.channel ?? ReplicationChannel()
+            // If the applier has an error or stands still, choose any other candidate, even one that lacks transactions: that one may only need
+            // another source, or a start.
             let hasFailed = !channel.isApplying && !channel.error.isEmpty
-            if view.stepAge >= Self.candidatePatience, let other = others.first(where: hasEverything) ?? (hasFailed ? others.first : nil) {
+            let freer = hasFailed ? others.first : facts.isLocked ? others.first { self.facts[$0]?.isLocked == false } : nil
+            if view.stepAge >= Self.candidatePatience, let other = others.first(where: hasEverything) ?? freer {
                 return .change(.choose(other))
             }
             // If a leader died while it changed the source, the server may not receive at all.
@@ -285,74 +299,11 @@ struct FailoverDecision {
             }
             return .wait(for: "\(name) to have everything")
         }
+        if let action = closeOthers(besides: name) { return action }
+        // Otherwise clients would write there before its commits wait for an ACK.
+        if !facts.isReadOnly, name != primary.target || !isPromotedByHand(name) { return .perform(.makeReadOnly, on: name) }
         if facts.isReplicating { return .perform(.endReplication, on: name) }
         return .change(.open(name))
-    }
-
-    // MARK: - Former primaries
-
-    /// The next step for one of the servers that do not replicate yet; nil if there is nothing to do.
-    private func bringBack() -> Action? {
-        let present = view.settings.primary.flatMap { $0.step == .closed ? nil : $0.server }
-        for server in view.settings.servers where server.name != present && !view.resting.contains(server.name) {
-            guard let facts = view.facts[server.name], let action = bringBack(server, facts) else { continue }
-            return action
-        }
-        return nil
-    }
-
-    private func bringBack(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
-        /// The transactions that only this server has, without those that are undone already.
-        let surplus = facts.executed.subtracting(view.log).subtracting(server.surplus)
-        func next(_ standing: RegisteredServer.Standing) -> Action {
-            .change(.standing(standing, of: server.name, surplus: server.surplus))
-        }
-        switch server.standing {
-        case .member, .held: return nil
-        case .left:
-            // From here on, commits that wait at the server may reach its tables. So the remaining transactions no longer count as undone.
-            let remaining = facts.executed.subtracting(view.log)
-            if facts.isOpen || !remaining.isEmpty {
-                return .change(.standing(.fenced, of: server.name, surplus: server.surplus.subtracting(remaining)))
-            }
-            // The surplus was removed from its binary log before the server started.
-            if !server.surplus.isEmpty { return next(.undone) }
-        case .fenced:
-            if facts.isOpen { return .perform(.fence, on: server.name) }
-            if !surplus.isEmpty {
-                // While there is no primary, undo nothing: this server may have to become the primary again.
-                guard view.settings.openPrimary != nil else { return nil }
-                guard !facts.hasToldWithoutACK || !server.reason.isEmpty else {
-                    return hold(
-                        server, "it was shut down while commits waited, and may have reported them to clients; only it has them: \(surplus)"
-                    )
-                }
-                return next(.undoing)
-            }
-        case .undoing: return .perform(.undo(surplus), on: server.name)
-        case .undone: if !surplus.isEmpty { return next(.fenced) }
-        }
-        // No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
-        let unused = server.surplus.subtracting(view.log)
-        guard unused.isEmpty else {
-            guard let primary = view.settings.openPrimary, view.facts[primary.name]?.isReadOnly == false else { return nil }
-            return .perform(.giveAway(unused), on: primary.name)
-        }
-        let lost = lostTransactions(of: server, facts)
-        guard lost.isEmpty || facts.canGetBack && lost.isSubset(of: view.required) else {
-            return hold(
-                server,
-                "it has lost transactions that it committed itself, and may have later ones: \(lost). Copy another server's data to it")
-        }
-        // If the cluster has refused the server because of its surplus, its applier still runs, but its receiver does not.
-        guard lost.isEmpty, facts.channel?.isReceiving == true, !facts.isOffline, server.surplus.isSubset(of: facts.executed) else {
-            return .perform(.replicate(gettingBack: lost), on: server.name)
-        }
-        return .change(.standing(.member, of: server.name))
-    }
-
-    private func hold(_ server: RegisteredServer, _ reason: String) -> Action {
-        .change(.standing(.held, of: server.name, reason: reason))
     }
 }
 
@@ -372,10 +323,12 @@ extension UpstreamSettings {
     func barsForLoss(_ serverUUID: String) -> Bool { blocks.contains { $0.serverUUID == serverUUID && $0.code == "errant" } }
 }
 
-extension ServerFacts {
-    /// The version without its last number. Within a series, servers can replicate from each other.
-    fileprivate var releaseSeries: ServerVersion {
-        let version = ServerVersion(parsing: version)
-        return ServerVersion(version.major, version.minor, 0)
+extension RegisteredServer {
+    /// Why Kingbus must change nothing at the server that has given this answer, as a clause; nil if it may.
+    func reasonToLeaveAlone(_ facts: ServerFacts) -> String? {
+        guard facts.serverUUID == serverUUID else {
+            return "it has the server_uuid \(facts.serverUUID), and was registered with \(serverUUID)"
+        }
+        return facts.isGroupMember ? "it is a member of Group Replication" : nil
     }
 }

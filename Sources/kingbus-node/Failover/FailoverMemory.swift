@@ -1,7 +1,9 @@
 import Common
+import MySQLClient
 import NIOCore
 
-/// What a leader remembers from one decision to the next. It can be lost: the next leader begins with an empty one.
+/// What a leader remembers from one decision to the next. It can be lost: the next leader begins with an empty one. A proof that is lost with it
+/// makes a server wait for a person.
 struct FailoverMemory: Sendable {
     /// The pause after a failed task, before the same server is changed again.
     static let rest = TimeAmount.seconds(2)
@@ -16,8 +18,16 @@ struct FailoverMemory: Sendable {
     /// When each server was last changed.
     private var changedAt: [String: NIODeadline] = [:]
     private var restsUntil: [String: NIODeadline] = [:]
+    /// When a setting of each server was last restored.
+    private var restoredAt: [String: NIODeadline] = [:]
     /// The transactions that each former primary must have before clients can read from it again.
     private var goals: [String: GTIDSet] = [:]
+    /// The task that is under way for each server.
+    private var running: [String: ServerTask] = [:]
+    private var evidence: [String: FailoverDecision.Evidence] = [:]
+    /// The standing of each server at the last decision, and when its last task began.
+    private var standings: [String: RegisteredServer.Standing] = [:]
+    private var standingsAtTask: [String: RegisteredServer.Standing] = [:]
 
     /// Adds what is remembered to a view.
     ///
@@ -25,13 +35,31 @@ struct FailoverMemory: Sendable {
     mutating func complete(_ view: inout FailoverDecision.View, with answers: [String: ServerWatch.Answer], at now: NIODeadline) {
         guard let step = view.settings.primary else { return }
         if epoch != step.epoch { (epoch, failed, goals) = (step.epoch, [], [:]) }
-        if self.step != step { (self.step, stepSeenAt) = (step, now) }
+        if self.step != step {
+            // A person may want a candidate again that has failed.
+            if step.target != self.step?.target { failed.remove(step.target) }
+            (self.step, stepSeenAt) = (step, now)
+        }
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
+        forgetOutdatedEvidence(view.settings)
         view.facts = view.facts.filter { name, _ in answers[name].map { $0.askedAt > max(beganAt, changedAt[name] ?? beganAt) } ?? false }
         view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
         view.failed = failed
         view.resting = Set(restsUntil.filter { $0.value > now }.keys)
+        view.restored = Set(restoredAt.filter { now - $0.value < Self.rest }.keys)
+        view.running = running
+        view.evidence = evidence
+    }
+
+    private mutating func forgetOutdatedEvidence(_ settings: FailoverSettings) {
+        let current = Dictionary(settings.servers.map { ($0.name, $0.standing) }) { first, _ in first }
+        for (name, last) in standings where current[name] != last {
+            // A member may lose transactions and use their GTIDs again, and so may a server that gets a new copy of the data.
+            let isOnItsWay = ![.member, .held, nil].contains(current[name])
+            evidence[name] = isOnItsWay ? evidence[name].map { FailoverDecision.Evidence(expendable: $0.expendable) } : nil
+        }
+        standings = current
     }
 
     /// The transactions that a former primary must have before clients can read from it again. They are set at the first attempt. If the set grew
@@ -45,13 +73,23 @@ struct FailoverMemory: Sendable {
         return goal
     }
 
-    /// Notes that a task at a server has ended.
+    /// Notes that a task has begun.
     ///
-    /// - Parameter isCandidate: whether the server is to become the primary.
-    mutating func ended(at name: String, hasFailed: Bool, isCandidate: Bool, at now: NIODeadline) {
+    /// - Parameter name: the server for which it is done; see ``ServerTask/owner(at:)``.
+    mutating func began(_ task: ServerTask, for name: String) { (running[name], standingsAtTask[name]) = (task, standings[name]) }
+
+    /// Notes that the task for a server has ended.
+    mutating func ended(for name: String, with outcome: ServerTask.Outcome, at now: NIODeadline) {
+        guard let task = running.removeValue(forKey: name) else { return }
+        let hasFailed = outcome.failure != nil
         changedAt[name] = now
-        if !hasFailed { goals[name] = nil }
-        restsUntil[name] = hasFailed ? now + Self.rest : nil
-        if hasFailed, isCandidate { failed.insert(name) }
+        if !hasFailed, case .replicate = task { goals[name] = nil }
+        if task.isRestoring { restoredAt[name] = now } else { restsUntil[name] = hasFailed ? now + Self.rest : nil }
+        if hasFailed, step?.server == name, step?.step == .chosen { failed.insert(name) }
+        // A person may have removed the server or let it rejoin in the meantime.
+        guard standingsAtTask[name] == standings[name] else { return }
+        evidence[name, default: .init()].expendable.formUnion(outcome.expendable)
+        if let failure = outcome.failure, failure.needsPerson { evidence[name]?.reasonToHold = failure.reason }
+        if !hasFailed, case .undo(let surplus) = task { evidence[name]?.undone = surplus }
     }
 }

@@ -1,39 +1,54 @@
 import Common
+import MySQLClient
 
-/// Decides whether load balancers should send clients to a registered server. A node uses only its own log and the server's last answer to it,
-/// so this also works without a leader.
+/// Decides whether load balancers should send clients to a registered server. A node uses its own log and the server's last answer, so this also
+/// works without a leader.
 struct ServerProbe: Sendable {
     var settings: FailoverSettings
     /// Every committed transaction.
     var log: GTIDSet
     /// The server's last answer; nil if it does not answer this node.
-    var facts: ServerFacts?
+    var answer: ServerWatch.Answer?
 
-    func reasonNotToWrite(to name: String) -> String? {
-        guard settings[name] != nil else { return Self.unknown }
+    /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is broken.
+    func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
+        guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
-        // If the server does not answer this node, trust the log: perhaps only this node's network is broken.
-        return facts?.isReadOnly == true ? "it does not accept writes" : nil
+        guard let answer else { return isWritableForOthers() ? nil : "it does not answer" }
+        return server.reasonNotToWrite(answer)
     }
 
     /// - Parameter maxLag: in seconds; nil for any.
     func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
-        // Its tables may have rows that no other server has.
-        guard server.standing == .member else { return "it was the primary, and does not replicate again yet" }
-        guard let facts else { return "it does not answer" }
+        // Its tables may have rows that no other server has. A replica with a filter is held, too, and its clients may rely on it.
+        guard server.standing == .member || server.standing == .held && answer?.facts.filters.isEmpty == false else {
+            return server.standing == .held ? "it waits for a person" : "it was the primary, and does not replicate again yet"
+        }
+        guard let answer else { return "it does not answer" }
+        let facts = answer.facts
+        if let reason = server.reasonToLeaveAlone(facts) { return reason }
         guard !facts.isOffline else { return "it does not accept clients" }
+        guard facts.isReadOnly else { return "it accepts writes" }
+        guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else {
+            return "it has transactions that the cluster does not have"
+        }
         guard facts.channel?.isApplying == true else { return "it does not replicate" }
+        guard answer.progress.gap.isEmpty else { return "it has skipped transactions" }
         guard let maxLag else { return nil }
-        guard let lag = facts.lagSeconds(behind: log) else { return "its lag is not known" }
+        guard let lag = answer.progress.lagSeconds(of: facts, behind: log) else { return "its lag is not known" }
         return lag > maxLag ? "it is \(lag) s behind" : nil
     }
 
     private static let unknown = "it is not registered"
 }
 
-extension ServerFacts {
-    /// How old the server's data is; nil if that is not known.
-    func lagSeconds(behind log: GTIDSet) -> UInt64? { log.isSubset(of: executed) ? 0 : channel?.lagSeconds }
+extension RegisteredServer {
+    /// Why clients cannot commit there, if it is the primary; nil if they can.
+    func reasonNotToWrite(_ answer: ServerWatch.Answer) -> String? {
+        guard answer.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(answer.facts) }
+        if answer.facts.isReadOnly { return "it does not accept writes" }
+        return answer.facts.isOffline ? "it does not accept clients" : answer.progress.reasonForWaiting
+    }
 }

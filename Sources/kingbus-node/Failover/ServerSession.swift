@@ -3,22 +3,37 @@ import MySQLClient
 
 /// A connection to a server for one ``ServerTask``. Every statement has a deadline.
 struct ServerSession {
-    /// MySQL's highest value, about 50 days. A commit must not be reported to its client because the cluster is slow.
-    private static let endlessMilliseconds: UInt32 = .max
     /// How long one task commits empty transactions, or waits for a replica. The server's next task continues.
     private static let patience = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
 
+    /// How long a task tries to get the spare connection of a full server, and how long the fence waits for sessions to end.
+    private static let maxWait = Duration.seconds(3)
+    private static let pollMilliseconds: UInt64 = 50
+
     private let connection: MySQLConnection
+    private let stopper: Stopper
 
     init(at target: ServerTarget) throws(ServerTaskError) {
         var options = MySQLConnection.Options()
         options.connectTimeoutMilliseconds = 3000
         options.answerTimeoutMilliseconds = 10_000
         options.programName = "kingbus-node"
-        do throws(ClientError) {
-            connection = try MySQLConnection(to: target.url, password: target.password, options: options)
-        } catch { throw ServerTaskError(reason: error.reason) }
-        target.tools.stopper.watch(connection)
+        options.stopper = target.tools.stopper
+        stopper = target.tools.stopper
+        let end = ContinuousClock.now + Self.maxWait
+        while true {
+            do throws(ClientError) {
+                let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
+                try connection.useStandardSession()
+                self.connection = connection
+                return
+            } catch {
+                // A node that asks a full server about its state has the spare connection for a moment.
+                guard error.code == .refused(.tooManyConnections), .now < end, stopper.pause(milliseconds: Self.pollMilliseconds) else {
+                    throw ServerTaskError(reason: error.reason)
+                }
+            }
+        }
     }
 
     @discardableResult
@@ -32,7 +47,9 @@ struct ServerSession {
     /// The value of a variable that is a GTID set.
     func gtidSet(_ variable: String) throws(ServerTaskError) -> GTIDSet {
         let text = try run("SELECT @@GLOBAL.\(variable)").text(row: 0, column: 0) ?? ""
-        do { return try GTIDSet(parsing: text) } catch { throw ServerTaskError(reason: "its \(variable) cannot be read: \(error)") }
+        do { return try variable == "gtid_owned" ? GTIDSet(parsingOwned: text) : GTIDSet(parsing: text) } catch {
+            throw ServerTaskError(reason: "its \(variable) cannot be read: \(error)")
+        }
     }
 
     /// Ends another session of the same server, if it still exists.
@@ -40,27 +57,47 @@ struct ServerSession {
 
     private func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
 
+    /// A function that gives a variable of semi-synchronous replication the name that the server's plugin has for it.
+    ///
+    /// It looks up no privileges, because it is needed while a CREATE USER waits for its ACK.
+    private func semiSyncNames() throws(ServerTaskError) -> (String) -> String {
+        do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(Requirement.semiSyncSwitch)") } catch {
+            guard error.code == .server(.unknownSystemVariable) else { throw ServerTaskError(reason: error.reason) }
+            return ReplicationWords.oldName
+        }
+        return { $0 }
+    }
+
     // MARK: - The primary
 
     func open() throws(ServerTaskError) {
-        for setting in [
-            "timeout = \(Self.endlessMilliseconds)", "wait_for_replica_count = 1", "wait_no_replica = ON", "wait_point = 'AFTER_SYNC'",
-        ] { try run("SET GLOBAL rpl_semi_sync_source_\(setting)") }
+        let name = try semiSyncNames()
+        try run("SET \(Self.waiting(name))")
         try secureStart()
         try run("SET GLOBAL offline_mode = OFF")
         // Use one statement. If the leader died between two, the server would look as if a person had made it read-only.
-        try run("SET GLOBAL rpl_semi_sync_source_enabled = ON, GLOBAL read_only = OFF")
+        try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = ON, GLOBAL read_only = OFF")
+    }
+
+    func restoreWaiting() throws(ServerTaskError) {
+        let name = try semiSyncNames()
+        try run("SET \(Self.waiting(name)), GLOBAL \(name(Requirement.semiSyncSwitch)) = ON")
+    }
+
+    /// The assignments with which a commit waits for the cluster however long that takes.
+    private static func waiting(_ name: (String) -> String) -> String {
+        Requirement.semiSyncSettings.map { "GLOBAL \(name($0.name)) = \($0.value)" }.joined(separator: ", ")
     }
 
     /// Makes the server start read-only and without replication. By then another server may be the primary, and this one may have lost its last
     /// transactions.
-    private func secureStart() throws(ServerTaskError) {
-        // The server also keeps the time of this statement, which shows since when it may have had clients; see ServerFacts.hasToldWithoutACK.
-        try run("SET PERSIST_ONLY super_read_only = ON")
+    func secureStart() throws(ServerTaskError) {
+        // The server also keeps the time of these statements, which shows since when it may have had clients; see ServerFacts.hasToldWithoutACK.
+        for statement in Requirement.readOnlyStart { try run(statement) }
         // Otherwise it would replicate later transactions before it gets back its lost ones.
         try run("SET PERSIST_ONLY skip_replica_start = ON")
         // As a replica it would wait for ACKs that nobody sends.
-        try run("SET PERSIST_ONLY rpl_semi_sync_source_enabled = OFF")
+        try run("SET PERSIST_ONLY \(semiSyncNames()(Requirement.semiSyncSwitch)) = OFF")
     }
 
     /// Saves the settings of the next primary now, because a server that cannot save them must not become the primary. After this, only variables in
@@ -99,35 +136,57 @@ struct ServerSession {
 
     // MARK: - A former primary
 
-    /// The order of the statements matters. If semi-synchronous replication were switched off while clients are connected, MySQL would report success
-    /// to each client whose commit waits.
-    func fence() throws(ServerTaskError) {
-        try run("SET GLOBAL offline_mode = ON")
-        // The waiting commits end when the last semi-synchronous replica is gone.
-        try run("SET GLOBAL rpl_semi_sync_source_wait_no_replica = OFF")
-        try endOthers()
-        // Setting `super_read_only` waits until the commits have ended.
+    /// The order of the statements matters. If commits stopped waiting while clients are connected, MySQL would report success to each of them.
+    ///
+    /// - Parameter unreported: gets the transactions that still waited after their clients were disconnected. No client was told about them, whatever
+    ///   the server's settings were.
+    func fence(unreported: inout GTIDSet) throws(ServerTaskError) {
+        let name = try semiSyncNames()
         try run("SET SESSION lock_wait_timeout = 5")
-        try run("SET GLOBAL super_read_only = ON")
-        try run("SET GLOBAL rpl_semi_sync_source_enabled = OFF")
-        try run("SET GLOBAL rpl_semi_sync_source_wait_no_replica = ON")
+        try run("SET GLOBAL offline_mode = ON")
+        // A session that was ended in the middle of its commit may not have its GTID yet.
+        let end = ContinuousClock.now + Self.maxWait
+        while try endOthers() > gtidSet("gtid_owned").count, .now < end, stopper.pause(milliseconds: Self.pollMilliseconds) {}
+        let waiting = try gtidSet("gtid_owned")
+        // Administrators can still connect, and own one of them.
+        try endOthers()
+        unreported = waiting.subtracting(try gtidSet("gtid_executed"))
+        // The waiting commits end when the last semi-synchronous replica is gone. `super_read_only` waits for them, and stops new ones at once.
+        let waitsAlone = name("rpl_semi_sync_source_wait_no_replica")
+        try run("SET GLOBAL \(waitsAlone) = OFF, GLOBAL super_read_only = ON")
+        try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = OFF, GLOBAL \(waitsAlone) = ON")
     }
 
     /// Ends all other connections, also those of administrators and replicas.
-    func endOthers() throws(ServerTaskError) {
+    ///
+    /// - Returns: how many of them still ran a statement or a dump.
+    @discardableResult
+    func endOthers() throws(ServerTaskError) -> UInt64 {
         let connections = try run("SHOW PROCESSLIST")
+        var busy: UInt64 = 0
         for row in connections.rows.indices {
             guard let id = connections.text(row: row, column: "Id"), id != "\(connection.connectionID)",
                 let user = connections.text(row: row, column: "User"), !Self.systemUsers.contains(user)
             else { continue }
-            kill(id)
+            let command = connections.text(row: row, column: "Command")
+            if command != "Sleep" { busy += 1 }
+            if command != "Killed" { kill(id) }
         }
+        return busy
     }
 
     /// The names that MySQL shows for its own threads, and for clients that have not logged in yet.
     private static let systemUsers: Set = ["system user", "event_scheduler", "unauthenticated user"]
 
     // MARK: - A replica
+
+    func restoreReplica() throws(ServerTaskError) {
+        for statement in Requirement.readOnlyStart { try run(statement) }
+        let name = try semiSyncNames()(Requirement.semiSyncSwitch)
+        // With the priority 0, a server may have neither plugin.
+        guard (try? connection.query("SELECT @@GLOBAL.\(name) AND @@GLOBAL.read_only"))?.text(row: 0, column: 0) == "1" else { return }
+        try run("SET PERSIST \(name) = OFF")
+    }
 
     func receive(from address: HostPort) throws(ServerTaskError) {
         try run("STOP REPLICA IO_THREAD")
@@ -171,8 +230,7 @@ struct ServerSession {
     private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
         let result = try run("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(wanted)', \(seconds))")
         guard result.text(row: 0, column: 0) != "0" else { return }
-        let status = try run("SHOW REPLICA STATUS")
-        let channels = status.rows.indices.map { ServerFacts.Channel(status, row: $0) }
+        let channels = ReplicationChannel.all(in: try run("SHOW REPLICA STATUS"))
         let error = channels.first { $0.name.isEmpty }?.error ?? ""
         throw ServerTaskError(reason: error.isEmpty ? reason : "it does not replicate: \(error)")
     }

@@ -1,11 +1,17 @@
 import Common
 import MySQLClient
 
-/// A change at one server. Each one can be repeated, also after only a part of it was done.
+/// A change at one server, or a question that takes long. Each one can be repeated, also after only a part of it was done.
 enum ServerTask: Hashable, Sendable {
     /// Accept writes whose commits wait for an ACK.
     case open
-    /// End all writes for a planned change, within seconds.
+    /// Make the primary's commits wait for an ACK again, without a time limit.
+    case restoreWaiting
+    /// Make the primary start read-only and without replication.
+    case restorePrimary
+    /// Make a replica start read-only, and not wait for ACKs.
+    case restoreReplica
+    /// End all writes, within seconds.
     case makeReadOnly
     /// Make the server receive from this node. The node that it uses now may be cut off without noticing it.
     case receive(from: HostPort)
@@ -13,25 +19,48 @@ enum ServerTask: Hashable, Sendable {
     case endReplication
     /// Disconnect all clients of a former primary and end their waiting commits without reporting success, then make it read-only.
     case fence
+    /// Find out from the binary log whether a client can miss these transactions. See ``SurplusExamination``.
+    case examine(GTIDSet, doubt: String?)
     /// Save these transactions in a file, and undo their row changes. The set lists the transactions to undo, not those to keep. An earlier leader
     /// may run this task late, when the server has newer transactions of the cluster, which must stay.
     case undo(GTIDSet)
-    /// Commit an empty transaction under each of these GTIDs. If there are many, it commits some of them.
-    case giveAway(GTIDSet)
+    /// Commit an empty transaction under each of these GTIDs, which another server has. If there are many, it commits some of them.
+    case giveAway(GTIDSet, of: String)
     /// Replicate from the cluster again, first the transactions that the server committed itself and has lost, and let clients connect as soon
     /// as it has ``ServerTarget/required``.
     case replicate(gettingBack: GTIDSet)
+
+    /// How a task has ended.
+    struct Outcome: Hashable, Sendable {
+        /// Nil if it was carried out.
+        var failure: ServerTaskError?
+        /// See ``FailoverDecision/Evidence/expendable``. A task that fails may have proved that, too.
+        var expendable = GTIDSet()
+    }
 }
 
 extension ServerTask {
+    /// The server for which it is done. A server has one task at a time, and waits after a failure. That must not hold up the primary.
+    ///
+    /// - Parameter name: the server at which it runs.
+    func owner(at name: String) -> String {
+        if case .giveAway(_, let owner) = self { return owner }
+        return name
+    }
+
+    /// Whether it only sets again what somebody has changed.
+    var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
+
     /// For the log.
     var name: String {
         switch self {
         case .open: "open"
+        case .restoreWaiting, .restorePrimary, .restoreReplica: "restore"
         case .makeReadOnly: "make read-only"
         case .receive: "receive"
         case .endReplication: "end replication"
         case .fence: "fence"
+        case .examine: "examine"
         case .undo: "undo"
         case .giveAway: "give away"
         case .replicate: "replicate"
@@ -42,25 +71,41 @@ extension ServerTask {
     var goal: String {
         switch self {
         case .open: "accept writes"
+        case .restoreWaiting: "make its commits wait for the cluster"
+        case .restorePrimary, .restoreReplica: "save the settings for its next start"
         case .makeReadOnly: "become read-only"
         case .receive: "receive transactions"
         case .endReplication: "stop replicating"
         case .fence: "end its clients' writes"
+        case .examine(let surplus, _): "send \(surplus.count) transactions that only it has"
         case .undo(let surplus): "undo \(surplus.count) transactions that only it has"
         case .giveAway: "use the GTIDs of transactions that were undone"
         case .replicate: "replicate"
         }
     }
 
-    func perform(at target: ServerTarget) throws(ServerTaskError) {
+    /// Blocks the thread until the task has ended, or ``ServerTools/stopper`` ends it.
+    func perform(at target: ServerTarget) -> Outcome {
+        var outcome = Outcome()
+        do throws(ServerTaskError) { try perform(at: target, expendable: &outcome.expendable) } catch { outcome.failure = error }
+        return outcome
+    }
+
+    private func perform(at target: ServerTarget, expendable: inout GTIDSet) throws(ServerTaskError) {
         switch self {
         case .open: try ServerSession(at: target).open()
+        case .restoreWaiting: try ServerSession(at: target).restoreWaiting()
+        case .restorePrimary: try ServerSession(at: target).secureStart()
+        case .restoreReplica: try ServerSession(at: target).restoreReplica()
         case .makeReadOnly: try Self.makeReadOnly(target)
         case .receive(let address): try ServerSession(at: target).receive(from: address)
         case .endReplication: try ServerSession(at: target).endReplication()
-        case .fence: try ServerSession(at: target).fence()
+        case .fence: try ServerSession(at: target).fence(unreported: &expendable)
+        case .examine(let surplus, let doubt):
+            try SurplusExamination.run(surplus, doubt: doubt, at: target)
+            expendable = surplus
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
-        case .giveAway(let gtids): try ServerSession(at: target).giveAway(gtids)
+        case .giveAway(let gtids, _): try ServerSession(at: target).giveAway(gtids)
         case .replicate(let lost): try ServerSession(at: target).replicate(until: target.required, gettingBack: lost)
         }
     }

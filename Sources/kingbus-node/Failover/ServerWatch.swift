@@ -1,5 +1,6 @@
 import Common
 import Logging
+import MySQLClient
 import NIOCore
 import Synchronization
 
@@ -19,6 +20,7 @@ final class ServerWatch: Sendable {
         var facts: ServerFacts
         /// When the question was sent.
         var askedAt: NIODeadline
+        var progress = ServerProgress()
     }
 
     private struct State {
@@ -29,17 +31,25 @@ final class ServerWatch: Sendable {
     }
 
     private let logger: Logger
+    private let required: @Sendable () -> GTIDSet
     private let state = Mutex(State())
 
-    init(logger: Logger) { self.logger = logger }
+    /// - Parameter required: returns the transactions that every server must get.
+    init(logger: Logger, required: @escaping @Sendable () -> GTIDSet) {
+        self.logger = logger
+        self.required = required
+    }
 
     private var watchers: [String: ServerWatcher] { state.withLock { $0.watchers } }
 
     /// The last answer of each server that has answered within the last three seconds, by name.
     var answers: [String: Answer] { watchers.compactMapValues(\.answer) }
 
-    /// The last answer of a server, however old; nil if the server has never answered this node.
-    func lastFacts(of name: String) -> ServerFacts? { watchers[name]?.lastFacts }
+    /// The last answer of each server that has ever answered this node, however old.
+    var lastAnswers: [String: Answer] { watchers.compactMapValues(\.lastAnswer) }
+
+    /// Why a new login fails, for each server that is alive.
+    var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
 
     /// Servers that have given no sign of life for three seconds. An error message from MySQL is a sign of life. An open port alone is not.
     var silent: Set<String> { Set(watchers.filter { $0.value.isSilent }.keys) }
@@ -63,7 +73,8 @@ final class ServerWatch: Sendable {
                 if let known = state.watchers[server.name], known.isAt(server) {
                     watchers[server.name] = known
                 } else {
-                    watchers[server.name] = ServerWatcher(of: server, isHurried: state.isHurried, logger: logger) { [weak self] in
+                    watchers[server.name] = ServerWatcher(of: server, isHurried: state.isHurried, logger: logger, required: required) {
+                        [weak self] in
                         self?.changed()
                     }
                 }
@@ -86,11 +97,9 @@ final class ServerWatch: Sendable {
     }
 
     /// Asks a server at once.
-    ///
-    /// - Parameter forAll: whether to ask also for facts that hardly ever change.
-    func ask(_ name: String, forAll: Bool = false) { watchers[name]?.ask(forAll: forAll) }
+    func ask(_ name: String) { watchers[name]?.ask() }
 
-    /// Returns at once: a question to a server that hangs ends by itself within a second.
+    /// Returns at once, and ends all questions.
     func stop() {
         let watchers = state.withLock { state -> [ServerWatcher] in
             state.isStopped = true

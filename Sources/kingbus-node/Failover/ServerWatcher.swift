@@ -3,8 +3,11 @@ import Logging
 import MySQLClient
 import NIOCore
 
-/// Asks one server for its state at regular intervals, on its own thread.
-final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`; only the thread uses the other variables.
+/// Asks one server for its state at regular intervals.
+///
+/// One thread keeps a connection, and asks for what can change at any moment. Another one logs in from time to time, because every task needs a new
+/// login, and asks for everything. That can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
+final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
     private struct Shared {
         var answer: ServerWatch.Answer?
         var answeredAt = NIODeadline.uptimeNanoseconds(0)
@@ -12,51 +15,62 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
         var seenAt = NIODeadline.now()
         /// Whether the server has given any sign of life.
         var isSeen = false
+        /// Whether a login is under way that the server has greeted, or the server has refused the last one.
+        var isLoggingIn = false
+        /// When the connection of the first thread began; nil if there is none.
+        var connectedAt: NIODeadline?
+        /// The answer over a new login, until the first thread takes it.
+        var complete: ServerWatch.Answer?
+        /// Why a new login or its questions fail.
+        var failure: ClientError?
         var isAsked = false
-        /// Whether the next question includes the facts that hardly ever change.
-        var isAskedForAll = false
         var isHurried: Bool
         var isStopped = false
     }
 
     /// A server is silent after this long without a sign of life. Older answers do not count.
     private static let patience = TimeAmount.seconds(3)
+    /// A login that waits is a sign of life for this long. A server that stands still in the middle of it looks the same.
+    private static let loginPatience = TimeAmount.seconds(70)
     /// The pause between two questions, in milliseconds.
     private static let interval: UInt64 = 1000
     private static let hurriedInterval: UInt64 = 100
     /// The pause between two attempts to reach a server that gives no sign of life, in milliseconds.
     private static let retryInterval: UInt64 = 200
-    /// The timeout for a login and for each answer, in milliseconds. If a connection hangs, there is time to try another one before the server counts
-    /// as silent.
-    private static let timeout: UInt64 = 1000
-    /// The pause after a failed login; it doubles each time. Servers lock accounts after some wrong passwords in a row. The pause also prevents that
-    /// questions which hang pile up at the server.
-    private static let pauses = (first: TimeAmount.seconds(5), last: TimeAmount.minutes(1))
+    /// The pause between two new logins, and between the second and third attempt if they fail, in milliseconds.
+    private static let loginIntervals: (usual: UInt64, retry: UInt64) = (5000, 1000)
 
     private let target: ServerTarget
     private let logger: Logger
+    private let required: @Sendable () -> GTIDSet
     private let onChange: @Sendable () -> Void
     private let monitor = Monitor()
     private var shared: Shared
-    /// Ends the thread's wait for an answer.
-    private let stopper = Stopper()
+    private let stoppers: [Stopper]
 
-    private var connection: MySQLConnection?
-    /// The facts that hardly ever change, and when to ask for them again; nil for a new connection.
-    private var lasting: (facts: ServerFacts, end: NIODeadline)?
+    private var login: ServerLogin
+    private var session: (connection: MySQLConnection, facts: ServerFacts)?
+    private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
-    private var failures = 0
-    private var nextLogin = NIODeadline.uptimeNanoseconds(0)
     private var wasSilent = false
     /// The last reason that was logged.
     private var problem: String?
 
-    init(of target: ServerTarget, isHurried: Bool, logger: Logger, onChange: @escaping @Sendable () -> Void) {
+    /// - Parameter required: returns the transactions that every server must get.
+    init(
+        of target: ServerTarget, isHurried: Bool, logger: Logger, required: @escaping @Sendable () -> GTIDSet,
+        onChange: @escaping @Sendable () -> Void
+    ) {
         self.target = target
         self.logger = logger
+        self.required = required
         self.onChange = onChange
         shared = Shared(isHurried: isHurried)
+        login = ServerLogin(to: target)
+        let second = ServerLogin(to: target)
+        stoppers = [login.stopper, second.stopper]
         WorkerThread { [self] in run() }.detach()
+        WorkerThread { [self] in checkLogins(second) }.detach()
     }
 
     /// Whether the server's URL and password are still the same.
@@ -65,9 +79,13 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
     /// The last answer; nil if it is too old.
     var answer: ServerWatch.Answer? { monitor.locked { NIODeadline.now() - shared.answeredAt < Self.patience ? shared.answer : nil } }
 
-    var lastFacts: ServerFacts? { monitor.locked { shared.answer?.facts } }
+    /// The last answer, however old.
+    var lastAnswer: ServerWatch.Answer? { monitor.locked { shared.answer } }
 
-    var isSilent: Bool { monitor.locked { NIODeadline.now() - shared.seenAt >= Self.patience } }
+    /// Why a new login fails at a server that is alive; nil if it works.
+    var failure: ClientError? { isSilent ? nil : monitor.locked { shared.failure } }
+
+    var isSilent: Bool { monitor.locked { NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginPatience : Self.patience) } }
 
     /// Seconds since the last sign of life, or a billion if there was none yet. Otherwise a node that has just started would look as if it had
     /// reached the server recently.
@@ -75,10 +93,9 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
         monitor.locked { shared.isSeen ? Double((NIODeadline.now() - shared.seenAt).nanoseconds) / 1e9 : 1e9 }
     }
 
-    func ask(forAll: Bool = false) {
+    func ask() {
         monitor.locked {
             shared.isAsked = true
-            if forAll { shared.isAskedForAll = true }
             monitor.changed()
         }
     }
@@ -93,10 +110,10 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
             shared.isStopped = true
             monitor.changed()
         }
-        stopper.stop()
+        for stopper in stoppers { stopper.stop() }
     }
 
-    // MARK: - The thread
+    // MARK: - The thread that keeps a connection
 
     private func run() {
         var pause: UInt64 = 0
@@ -107,7 +124,7 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
             if hasNews || isSilent != wasSilent { onChange() }
             wasSilent = isSilent
         }
-        connection = nil
+        session = nil
     }
 
     /// - Returns: false if the server is not to be asked any more.
@@ -124,150 +141,84 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
     ///
     /// - Returns: how long to wait after that, in milliseconds, and whether the answer differs from the last one.
     private func turn() -> (pause: UInt64, hasNews: Bool) {
+        guard session != nil || login.isDue else { return (Self.interval, false) }
         let begin = NIODeadline.now()
-        guard begin >= nextLogin else {
-            knock()
-            return (pauseAfterTurn(since: begin), false)
-        }
         do throws(ClientError) {
-            let hasNews = try question()
+            let hasNews = take(try question(), askedAt: begin)
             if problem != nil { logger.notice("the MySQL server \(target.name) answers again") }
-            (failures, problem) = (0, nil)
-            return (monitor.locked { shared.isHurried } ? Self.hurriedInterval : Self.interval, hasNews)
+            problem = nil
+            return (session != nil && monitor.locked { shared.isHurried } ? Self.hurriedInterval : Self.interval, hasNews)
         } catch {
-            failed(error, since: begin)
-            return (pauseAfterTurn(since: begin), false)
+            let wasConnected = session != nil
+            session = nil
+            let hasSign = monitor.locked {
+                if case .server = error.code { (shared.seenAt, shared.isSeen) = (.now(), true) }
+                (shared.connectedAt, shared.isLoggingIn) = (nil, !login.isDue)
+                if !wasConnected { shared.failure = shared.seenAt >= begin ? error : nil }
+                return shared.seenAt >= begin
+            }
+            if problem != error.reason, !login.stopper.isStopped {
+                logger.warning("the MySQL server \(target.name) cannot be asked: \(error)")
+            }
+            problem = error.reason
+            return (hasSign ? Self.interval : Self.retryInterval, false)
         }
     }
 
-    private func question() throws(ClientError) -> Bool {
-        let connection = try connected()
-        refreshLasting()
-        let askedAt = NIODeadline.now()
-        var facts = try ServerFacts(of: connection, after: lasting?.facts)
-        if lasting == nil { remember(&facts, askedAt: askedAt) }
-        // A leader has opened it. Without this, the next leader would open it again after a person has made it read-only.
-        if !facts.isReadOnly { lasting?.facts.startedWaiting = false }
-        let last = monitor.locked { shared.answer?.facts }
-        noteSign {
-            $0.answer = ServerWatch.Answer(facts: facts, askedAt: askedAt)
-            $0.answeredAt = .now()
+    private func question() throws(ClientError) -> ServerFacts {
+        if case (let connection, var facts)? = session {
+            let newer = monitor.locked { shared.complete.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
+            if let newer, newer.facts.serverUUID == facts.serverUUID { facts.adopt(newer.facts) }
+            try facts.refresh(over: connection)
+            // A leader has opened it. Without this, the next leader would open it again after a person has made it read-only.
+            if !facts.isReadOnly { facts.hasSavedSwitch = false }
+            session = (connection, facts)
+            return facts
         }
-        return facts != last
-    }
-
-    /// Asks for everything again from time to time, over another connection: while a CREATE USER or GRANT waits for its ACK, such questions hang.
-    private func refreshLasting() {
-        let now = NIODeadline.now()
-        let isAsked = monitor.locked {
-            defer { shared.isAskedForAll = false }
-            return shared.isAskedForAll
+        let (connection, facts) = try login.connect { [weak self] in
+            guard let self else { return }
+            monitor.locked { (shared.isLoggingIn, shared.seenAt, shared.isSeen) = (true, .now(), true) }
         }
-        guard let lasting else { return }
-        guard isAsked || now >= lasting.end else { return }
-        let other = try? MySQLConnection(to: target.url, password: target.password, options: options)
-        let answer = other.flatMap { try? ServerFacts(of: $0) }
-        var facts = answer ?? lasting.facts
-        remember(&facts, askedAt: now, isAnswered: answer != nil)
+        // The spare connection of a full server is for the work that frees the others: the dump, or the fence.
+        if !facts.isFull { session = (connection, facts) }
+        monitor.locked { (shared.connectedAt, shared.failure, shared.isLoggingIn) = (facts.isFull ? nil : .now(), nil, false) }
+        return facts
     }
 
-    private func remember(_ facts: inout ServerFacts, askedAt: NIODeadline, isAnswered: Bool = true) {
-        replicaCount.take(isAnswered ? facts.semiSyncReplicas : nil, at: askedAt)
-        facts.semiSyncReplicas = replicaCount.value
-        let interval = replicaCount.isDoubtful ? SemiSyncReplicaCount.pause : Self.lastingInterval(after: isAnswered ? facts : nil)
-        lasting = (facts, askedAt + interval)
-    }
-
-    /// The pause between two questions for the facts that hardly ever change. It is shorter if something is wrong, because somebody may be correcting
-    /// it.
-    ///
-    /// - Parameter answer: nil if the server has not answered. Then the pause is long, because logins that hang would use up the server's
-    ///   connections.
-    static func lastingInterval(after answer: ServerFacts?) -> TimeAmount { answer?.isFlawless == false ? .seconds(10) : .seconds(60) }
-
-    private func connected() throws(ClientError) -> MySQLConnection {
-        if let connection { return connection }
-        lasting = nil
-        let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
-        stopper.watch(connection)
-        self.connection = connection
-        return connection
-    }
-
-    private var options: MySQLConnection.Options {
-        var options = MySQLConnection.Options()
-        options.connectTimeoutMilliseconds = Self.timeout
-        options.answerTimeoutMilliseconds = Self.timeout
-        options.programName = "kingbus-node"
-        options.onGreeting = { [weak self] in self?.noteSign() }
-        return options
-    }
-
-    private func noteSign(_ change: (inout Shared) -> Void = { _ in }) {
-        monitor.locked {
-            (shared.seenAt, shared.isSeen) = (.now(), true)
-            change(&shared)
+    /// - Returns: whether the answer differs from the last one.
+    private func take(_ facts: ServerFacts, askedAt: NIODeadline) -> Bool {
+        var facts = facts
+        facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
+        progress.take(facts, required: required(), at: .now())
+        return monitor.locked {
+            let last = shared.answer?.facts
+            shared.answer = ServerWatch.Answer(facts: facts, askedAt: askedAt, progress: progress)
+            (shared.answeredAt, shared.seenAt, shared.isSeen) = (.now(), .now(), true)
+            return facts != last
         }
     }
 
-    private func hasSign(since begin: NIODeadline) -> Bool { monitor.locked { shared.seenAt >= begin } }
+    // MARK: - The thread that logs in
 
-    private func pauseAfterTurn(since begin: NIODeadline) -> UInt64 { hasSign(since: begin) ? Self.interval : Self.retryInterval }
-
-    private func failed(_ error: ClientError, since begin: NIODeadline) {
-        connection = nil
-        if case .server = error.code { noteSign() }
-        if hasSign(since: begin), !error.isTransient || error.code == .silent {
-            failures += 1
-            nextLogin = .now() + CandidateChoice.delay(after: failures, from: Self.pauses.first, upTo: Self.pauses.last)
+    private func checkLogins(_ login: ServerLogin) {
+        var login = login
+        var failures = 0
+        while login.stopper.pause(milliseconds: (1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
+            // Without a connection, the other thread logs in all the time.
+            guard let connectedAt = monitor.locked({ shared.connectedAt }), login.isDue else { continue }
+            let askedAt = NIODeadline.now()
+            var answer: ServerWatch.Answer?
+            var failure: ClientError?
+            do throws(ClientError) { answer = ServerWatch.Answer(facts: try login.connect {}.facts, askedAt: askedAt) } catch {
+                failure = error
+            }
+            failures = failure == nil ? 0 : failures + 1
+            monitor.locked {
+                guard shared.connectedAt == connectedAt else { return }
+                shared.complete = answer
+                // A busy server is slow or full for a moment.
+                shared.failure = failure?.isTransient == true && failures < 3 ? shared.failure : failure
+            }
         }
-        guard problem != error.reason, !stopper.isStopped else { return }
-        problem = error.reason
-        logger.warning("the MySQL server \(target.name) cannot be asked: \(error)")
     }
-
-    /// Checks whether the server is alive during the pause after a failed login. It logs in with an empty user, which MySQL refuses without counting
-    /// a wrong password. If it connected without a login, MySQL would count an interrupted connection, and block this host after some of them.
-    private func knock() {
-        var url = target.url
-        url.user = ""
-        let begin = NIODeadline.now()
-        _ = try? MySQLConnection(to: url, password: nil, options: options)
-        // The server is down. After its restart it may have other accounts, so log in again as soon as possible.
-        if !hasSign(since: begin) { nextLogin = .uptimeNanoseconds(0) }
-    }
-}
-
-/// The number of semi-synchronous replicas of a server, without old connections of nodes.
-///
-/// If a node dies or stops leading, the server counts its connection until it notices that it is closed. So several replicas count only if the server
-/// still reports them after ``pause``.
-struct SemiSyncReplicaCount {
-    /// The pause before the server is asked again.
-    static let pause = TimeAmount.seconds(2)
-    /// If the server does not answer for this long, assume that there is another replica, which may have confirmed commits.
-    private static let patience = TimeAmount.seconds(6)
-
-    private(set) var value = 0
-    /// Whether the server must be asked again.
-    private(set) var isDoubtful = false
-    /// When the server first reported several replicas; nil if it reports none or one.
-    private var severalSince: NIODeadline?
-
-    /// - Parameter count: nil if the server has not answered.
-    mutating func take(_ count: Int?, at now: NIODeadline) {
-        guard let count else {
-            guard isDoubtful, let severalSince, now - severalSince >= Self.patience else { return }
-            (value, isDoubtful) = (2, false)
-            return
-        }
-        severalSince = count > 1 ? severalSince ?? now : nil
-        isDoubtful = severalSince.map { now - $0 < Self.pause } ?? false
-        value = isDoubtful ? 1 : count
-    }
-}
-
-extension ServerFacts {
-    /// Whether the server has no problem that lasts until somebody corrects it.
-    fileprivate var isFlawless: Bool { obstacles.isEmpty && limits.isEmpty && semiSyncReplicas < 2 && persisted.contains(Self.fence) }
 }

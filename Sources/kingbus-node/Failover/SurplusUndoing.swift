@@ -59,11 +59,7 @@ struct SurplusUndoing {
     }
 
     /// A new session. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
-    private func connect() throws(ServerTaskError) -> ServerSession {
-        let session = try ServerSession(at: target)
-        try session.run("SET SESSION autocommit = ON, sql_select_limit = \(UInt64.max), sql_big_selects = ON, max_execution_time = 0")
-        return session
-    }
+    private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(at: target) }
 
     /// Leaves it to a person whether transactions are undone that were written after the undoing had begun. The next run undoes them.
     ///

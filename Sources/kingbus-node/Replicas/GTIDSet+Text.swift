@@ -1,6 +1,9 @@
 import Common
 
 extension GTIDSet {
+    /// The set as text for a message, without the end of a long one.
+    var brief: String { text(upTo: MySQLService.maxLoggedBytes) }
+
     /// The set as text, cut after `maxBytes` and then ended by "…".
     ///
     /// Only that part of the set is converted: a client may send one with millions of ranges.

@@ -269,7 +269,7 @@ final class Node: AdminBackend, Sendable {
         }
         diskGuard.start()
         reporter.start()
-        failover.start(isSilentForMajority: { [self] in clusterView().isSilent($0) }, onChange: { reporter.tellNow() })
+        failover.start(cluster: { [self] in clusterView() }, onChange: { reporter.tellNow() })
         repairTask.withLock { $0 = Task { [repair] in await repair.run() } }
     }
 

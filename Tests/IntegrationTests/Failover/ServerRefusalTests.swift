@@ -91,7 +91,7 @@ extension IntegrationTests {
             try await requests.expect("access_denied", "refuses the login of 'weak'", at: foreign.port, as: "weak", password: "wrong")
             try await requests.expect("server_refuses", "locked", at: foreign.port, as: "locked")
             try await requests.expect(
-                "server_settings", "its user lacks privileges: run GRANT REPLICATION SLAVE", at: foreign.port, as: "weak")
+                "server_settings", "its user lacks REPLICATION SLAVE", at: foreign.port, as: "weak")
             for setting in ["gtid_mode is OFF", "log_bin is OFF", "log_replica_updates is OFF", "semi-synchronous replication is missing"] {
                 try await requests.expect("server_settings", setting, at: others.withoutBinlog.port)
             }

@@ -4,9 +4,9 @@ import Testing
 extension IntegrationTests {
     /// Random settings, workloads and faults on real servers of each release. `KINGBUS_SEED=N` runs one plan; `KINGBUS_SEEDS` runs that many, from
     /// `KINGBUS_FIRST_SEED` on.
-    @Suite("Random failover", .enabled(if: isLongRun)) struct RandomFailover {
+    @Suite("Random failover") struct RandomFailover {
         /// A short plan for each release.
-        private static let ordinarySeeds: [UInt64] = [1, 2, 3]
+        private static let ordinarySeeds: [UInt64] = [2, 4, 6]
         private static let longRunCount: UInt64 = 30
 
         private static var seeds: [UInt64] {

@@ -46,6 +46,14 @@ enum AdminSamples {
             kind: .noop, term: 3, index: 42, epoch: 0, file: [], position: 0, commitIndex: 41, payloadLength: 0, payloadChecksum: 7,
             chain: Chain(low: 0x0123_4567_89ab_cdef, high: 0xff)))
 
+    private static let upstreamStatus = {
+        var status = UpstreamStatusAnswer(
+            state: .running, host: "db1", port: 3306, reason: nil, semiSync: true, missingGTIDSet: "", errantGTIDSet: "", lagBytes: 0,
+            lagSeconds: 0)
+        (status.serverID, status.serverUUID) = (3, "u3")
+        return status
+    }()
+
     static let status = StatusAnswer(
         version: "1.0", featureLevel: 1, clusterID: "c1", node: "n1", leader: nil, term: 3, commitIndex: 42, appliedIndex: 41, serverID: 1,
         serverUUID: "u1", executedGTIDSet: "u:1-5", purgedGTIDSet: "", alerts: [AlertAnswer(code: "disk", message: "m", hint: "h")],
@@ -54,9 +62,7 @@ enum AdminSamples {
                 name: "n1", role: .leader, reachable: true, matchIndex: 42, appliedIndex: nil, peer: "127.0.0.1:7707",
                 mysql: "127.0.0.1:3307", admin: "127.0.0.1:8707", diskFreeBytes: 1, version: "1.0", featureLevel: nil)
         ],
-        upstream: UpstreamStatusAnswer(
-            state: .running, host: "db1", port: 3306, reason: nil, semiSync: true, missingGTIDSet: "", errantGTIDSet: "", lagBytes: 0,
-            lagSeconds: 0),
+        upstream: upstreamStatus,
         replicas: [
             ReplicaStatus(
                 id: 7, node: "n1", user: "repl", address: "127.0.0.1:5000", serverID: 2, serverUUID: "u2", state: .waiting, sentGTID: nil,

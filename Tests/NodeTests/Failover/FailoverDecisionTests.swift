@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 import Testing
 
 @testable import kingbus_node
@@ -27,7 +28,7 @@ struct FailoverDecisionTests {
             facts.serverUUID = uuid
             facts.executed = view.log
             (facts.isReadOnly, facts.isSuperReadOnly, facts.waitsForACK) = name == "db1" ? (false, false, true) : (true, true, false)
-            var channel = ServerFacts.Channel()
+            var channel = ReplicationChannel()
             (channel.isReceiving, channel.isApplying) = (name != "db1", name != "db1")
             facts.channels = [channel]
             view.facts[name] = facts
@@ -42,6 +43,7 @@ struct FailoverDecisionTests {
     {
         var view = view
         change(&view)
+        for name in view.facts.keys { view.facts[name]?.judge() }
         return FailoverDecision(view).next
     }
 
@@ -87,7 +89,7 @@ struct FailoverDecisionTests {
         if reason == "no other server answers" { view.facts["db2"] = nil }
         if reason == "the other one has an error" {
             view.facts["db2"]?.channels[0].isApplying = false
-            view.facts["db2"]?.channels[0].error = "duplicate key"
+            view.facts["db2"]?.channels[0].applierError = "duplicate key"
         }
         #expect(Self.next(view) == .wait(for: ""))
     }
@@ -108,10 +110,10 @@ struct FailoverDecisionTests {
         view.facts["db1"]!.executed = Self.set("db1:1-9")
         // It may have replicated by itself, and the lost transactions would come after later ones.
         #expect(Self.next(view) == .wait(for: "a person to make another server the primary: db1 has lost transactions"))
-        view.facts["db1"]!.startsWithoutReplication = true
+        view.facts["db1"]!.variables["skip_replica_start"] = "ON"
         #expect(Self.next(view) == .perform(.replicate(gettingBack: Self.set("db1:10")), on: "db1"))
         // If it waits for ACKs from its start on, it would apply nothing.
-        let waiting = Self.next(view) { ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.startedWaiting) = (true, true) }
+        let waiting = Self.next(view) { ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.hasSavedSwitch) = (true, true) }
         #expect(waiting == .perform(.fence, on: "db1"))
         // Now it replicates, and the cluster still refuses to pull from it.
         view.facts["db1"]!.executed = Self.set("db1:1-10")
@@ -158,17 +160,20 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .wait(for: ""))
         var requested = Self.view { _ = $0.leavePrimary(to: "", at: 1) }
         (requested.facts["db1"], requested.isPrimarySilent, requested.doubt) = (nil, true, view.doubt)
-        #expect(Self.next(requested) == .change(.close(.request)))
+        #expect(Self.next(requested) == .change(.close(.request, doubt: view.doubt)))
     }
 
     @Test func `settings for the next start that somebody has changed are set again`() {
         var view = Self.view()
         view.isPulling = true
         #expect(Self.next(view) == .wait(for: ""))
-        view.facts["db1"]!.persisted = []
-        #expect(Self.next(view) == .perform(.open, on: "db1"))
-        // It would accept writes after this.
-        #expect(Self.next(view) { $0.facts["db1"]!.isReadOnly = true } == .wait(for: ""))
+        let saved = ["super_read_only": "ON", "skip_replica_start": "ON", "rpl_semi_sync_source_enabled": "OFF"]
+        #expect(Self.next(view) { $0.facts["db1"]!.persisted = saved } == .wait(for: ""))
+        for persisted in [[:], saved.merging(["read_only": "OFF"]) { $1 }] {
+            view.facts["db1"]!.persisted = persisted
+            #expect(Self.next(view) == .perform(.restorePrimary, on: "db1"))
+        }
+        #expect(Self.next(view) { $0.restored = ["db1"] } == .wait(for: ""))
     }
 
     @Test func `a primary that a person has made read-only stays so`() {
@@ -179,7 +184,7 @@ struct FailoverDecisionTests {
         for startedWaiting in [false, true] {
             let action = Self.next(Self.view()) {
                 $0.facts["db1"]!.isReadOnly = true
-                ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.startedWaiting) = (startedWaiting, startedWaiting)
+                ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.hasSavedSwitch) = (startedWaiting, startedWaiting)
             }
             #expect(action == .perform(.open, on: "db1"))
         }
@@ -192,7 +197,7 @@ struct FailoverDecisionTests {
             Self.next(view) {
                 $0.facts["db1"]!.waitsForACK = false
                 $0.isPulling = true
-            } == .perform(.open, on: "db1"))
+            } == .perform(.restoreWaiting, on: "db1"))
     }
 
     // MARK: - A planned change
@@ -267,14 +272,14 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
         view.facts["db2"]!.channels[0].isApplying = false
         #expect(Self.next(view) == .perform(.receive(from: view.address!), on: "db2"))
-        view.facts["db2"]!.channels[0].error = "duplicate key"
+        view.facts["db2"]!.channels[0].applierError = "duplicate key"
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
         view.stepAge = FailoverDecision.candidatePatience
         #expect(Self.next(view) == .change(.choose("db3")))
         // The other one may have lost its source together with the primary. It gets a new one when it is chosen.
         view.facts["db3"]!.executed = ServerSamples.set("db1:1-9")
         #expect(Self.next(view) == .change(.choose("db3")))
-        view.facts["db2"]!.channels[0].error = ""
+        view.facts["db2"]!.channels[0].applierError = ""
         view.facts["db2"]!.channels[0].isApplying = true
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
     }
@@ -323,7 +328,7 @@ struct FailoverDecisionTests {
             name: "open", change: opened,
             seen: { view in
                 view.facts["db1"] = nil
-                view.facts["db2"]!.channels[0] = ServerFacts.Channel()
+                view.facts["db2"]!.channels[0] = ReplicationChannel()
             }, next: .perform(.open, on: "db2")),
         LastStep(
             name: "fenced",
@@ -352,8 +357,9 @@ struct FailoverDecisionTests {
                 isFenced(&view)
                 view.facts["db1"]!.executed = set("db1:1-11")
                 (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-                view.facts["db2"]!.channels[0] = ServerFacts.Channel()
-            }, next: .perform(.giveAway(set("db1:11")), on: "db2")),
+                view.facts["db2"]!.channels[0] = ReplicationChannel()
+                view.isPulling = true
+            }, next: .perform(.giveAway(set("db1:11"), of: "db1"), on: "db2")),
     ])
     func `a new leader continues after each step that it finds in the log`(last: LastStep) {
         #expect(Self.next(Self.view(last.change), last.seen) == last.next)
@@ -370,7 +376,7 @@ struct FailoverDecisionTests {
         var view = Self.view(Self.chosen)
         view.facts["db1"] = nil
         #expect(Self.next(view) == .perform(.endReplication, on: "db2"))
-        view.facts["db2"]!.channels[0] = ServerFacts.Channel()
+        view.facts["db2"]!.channels[0] = ReplicationChannel()
         #expect(Self.next(view) == .change(.open("db2")))
         view.facts["db2"]!.executed = Self.set("db1:1-9")
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
@@ -408,20 +414,22 @@ struct FailoverDecisionTests {
                 settings = $0
             }
             (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-            view.facts["db2"]!.channels[0] = ServerFacts.Channel()
+            view.facts["db2"]!.channels[0] = ReplicationChannel()
             view.facts["db1"]!.executed = Self.set("db1:1-11")
             change(&view.facts["db1"]!)
+            view.isPulling = true
+            view.evidence["db1"] = .init(expendable: Self.set("db1:11"))
             return view
         }
         #expect(Self.next(view { _ in }) == .change(.standing(.fenced, of: "db1")))
         _ = settings.setStanding(.fenced, of: "db1")
         #expect(Self.next(view { _ in }) == .perform(.fence, on: "db1"))
         let fence: (inout ServerFacts) -> Void = { ($0.isReadOnly, $0.waitsForACK, $0.isOffline) = (true, false, true) }
-        #expect(Self.next(view(fence)) == .change(.standing(.undoing, of: "db1")))
+        #expect(Self.next(view(fence)) == .change(.standing(.undoing, of: "db1", reason: "\(Self.set("db1:11"))")))
         _ = settings.setStanding(.undoing, of: "db1")
         #expect(Self.next(view(fence)) == .perform(.undo(Self.set("db1:11")), on: "db1"))
         _ = settings.setStanding(.undone, of: "db1", surplus: Self.set("db1:11"))
-        #expect(Self.next(view(fence)) == .perform(.giveAway(Self.set("db1:11")), on: "db2"))
+        #expect(Self.next(view(fence)) == .perform(.giveAway(Self.set("db1:11"), of: "db1"), on: "db2"))
         var last = view(fence)
         last.log = Self.set("db1:1-11")
         last.required = last.log
@@ -433,9 +441,9 @@ struct FailoverDecisionTests {
     @Test func `a former primary gets back what it has lost before it is a member again`() {
         var view = Self.view(Self.opened)
         (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-        view.facts["db2"]!.channels[0] = ServerFacts.Channel()
+        view.facts["db2"]!.channels[0] = ReplicationChannel()
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK, view.facts["db1"]!.executed) = (true, false, Self.set("db1:1-8"))
-        view.facts["db1"]!.startsWithoutReplication = true
+        view.facts["db1"]!.variables["skip_replica_start"] = "ON"
         let getBack = FailoverDecision.Action.perform(.replicate(gettingBack: Self.set("db1:9-10")), on: "db1")
         #expect(Self.next(view) == getBack)
         // A new leader that has not applied the whole log yet must decide again. Otherwise the server would never get the last one.
@@ -455,13 +463,13 @@ struct FailoverDecisionTests {
         #expect(reason.contains("\(Self.set("db1:9-10"))"))
     }
 
-    @Test func `a former primary waits for a person if it may have reported commits that only it has, or has lost some`() {
+    @Test func `a former primary waits for a person if it has lost transactions that it cannot get back`() {
         var view = Self.view {
             Self.opened(&$0)
             _ = $0.setStanding(.fenced, of: "db1")
         }
         (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-        view.facts["db2"]!.channels[0] = ServerFacts.Channel()
+        view.facts["db2"]!.channels[0] = ReplicationChannel()
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
         func isHeld(_ change: (inout ServerFacts) -> Void) -> Bool {
             var view = view
@@ -470,7 +478,6 @@ struct FailoverDecisionTests {
             return false
         }
         #expect(!isHeld { _ in })
-        #expect(isHeld { ($0.executed, $0.hasToldWithoutACK) = (Self.set("db1:1-11"), true) })
         #expect(isHeld { $0.executed = Self.set("db1:1-9") })
     }
 }

@@ -11,12 +11,16 @@ import Testing
     @Test func `a former primary accepts clients once it has what the log had at the first attempt`() {
         var memory = FailoverMemory()
         func goal(_ required: String) -> GTIDSet { memory.goal(of: "db1", required: ServerSamples.set(required)) }
+        func replicate(failure: ServerTaskError?) {
+            memory.began(.replicate(gettingBack: GTIDSet()), for: "db1")
+            memory.ended(for: "db1", with: .init(failure: failure), at: Self.start)
+        }
         #expect(goal("db2:1-10") == ServerSamples.set("db2:1-10"))
-        memory.ended(at: "db1", hasFailed: true, isCandidate: false, at: Self.start)
+        replicate(failure: ServerTaskError(reason: "it is behind"))
         #expect(goal("db2:1-20") == ServerSamples.set("db2:1-10"))
         // A person has accepted that a transaction is lost: no server can get it any more.
         #expect(goal("db2:1-4:6-30") == ServerSamples.set("db2:1-4:6-10"))
-        memory.ended(at: "db1", hasFailed: false, isCandidate: false, at: Self.start)
+        replicate(failure: nil)
         #expect(goal("db2:1-40") == ServerSamples.set("db2:1-40"))
     }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import Testing
 
 @testable import kingbus_node
@@ -34,7 +35,15 @@ import Testing
 
     @Test(arguments: [
         Case(title: "a replica of the cluster") { $0.channels[0].sourceUUID = clusterUUID },
-        Case(title: "a setting is wrong", change: { $0.obstacles = ["log_bin is OFF"] }, code: "server_settings"),
+        Case(title: "a setting is wrong", change: { $0.variables["log_bin"] = "OFF" }, code: "server_settings"),
+        Case(title: "it has a filter", change: { $0.channels[0].filters = ["replicate_do_db": "a"] }, code: "server_settings"),
+        Case(title: "it is delayed", change: { $0.channels[0].delaySeconds = 60 }, code: "server_settings"),
+        Case(title: "it has the server_id of db2", change: { $0.serverID = 2 }, code: "server_settings"),
+        Case(title: "it is in a group", change: { $0.variables["group_replication_group_name"] = "a" }, code: "server_settings"),
+        Case(title: "it has the old plugin") { $0.variables["rpl_semi_sync_master_enabled"] = "OFF" },
+        Case(title: "a registered server with a filter gets a new password", name: "db2") {
+            $0.channels[0].filters = ["replicate_do_db": "a"]
+        },
         Case(title: "it has another channel", change: { $0.channels.append(.init(name: "other")) }, code: "other_channel"),
         Case(
             title: "it replicates from another server", change: { $0.channels[0].sourceUUID = ServerSamples.uuid("db1") },
@@ -52,8 +61,11 @@ import Testing
     func `a server is registered if it could become the primary`(given: Case) throws {
         var facts = ServerSamples.facts(given.name)
         given.change(&facts)
+        facts.judge()
         let admission = try admission(given.name)
-        #expect(code { try admission.check(facts, Self.settings(), log: ServerSamples.set("db1:1-10")) } == given.code)
+        #expect(
+            code { try admission.check(facts, Self.settings(), log: ServerSamples.set("db1:1-10"), serverIDs: ["db1": 1, "db2": 2]) }
+                == given.code)
     }
 
     @Test func `two servers cannot have the same address, and there is a limit`() throws {
@@ -109,12 +121,6 @@ import Testing
         #expect(!"\(ServerAddition(name: "db2", url: "mysql://k:hidden@db2", password: "hidden"))".contains("hidden"))
     }
 
-    @Test func `settings that can lose transactions are named with their statements`() {
-        let found = ["sync_binlog": "0", "innodb_flush_log_at_trx_commit": "1", "binlog_format": "ROW", "persisted_globals_load": "OFF"]
-        let advice = ServerAdmission.advice(found)
-        #expect(advice.count == 2 && advice[0] == "sync_binlog is 0: run SET PERSIST sync_binlog = 1")
-    }
-
     // MARK: - Changes while servers are registered
 
     @Test func `the upstream cannot be changed by hand, and not be started while there is no primary`() throws {
@@ -150,6 +156,9 @@ import Testing
         #expect(result == "not_trimmed" && settings.failover["db1"]?.surplus == GTIDSet())
         result = trim("db1", &settings)
         #expect(result == nil && settings.failover["db1"]?.standing == .left && settings.failover["db1"]?.surplus == surplus)
+        _ = settings.setStanding(.left, of: "db1", reason: "its commits did not wait")
+        result = trim("db1", &settings)
+        #expect(result == "not_trimmed")
         for standing in [RegisteredServer.Standing.fenced, .undone, .held] {
             _ = settings.setStanding(standing, of: "db1")
             result = trim("db1", &settings)
@@ -171,7 +180,7 @@ import Testing
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
         #expect(FailoverDecision(view).next == .change(.standing(.undone, of: "db1", surplus: surplus)))
         view.facts["db1"]!.executed = ServerSamples.set("db1:1-12")
-        #expect(FailoverDecision(view).next == .change(.standing(.fenced, of: "db1")))
+        #expect(FailoverDecision(view).next == .perform(.examine(surplus, doubt: nil), on: "db1"))
     }
 
     @Test func `what a person has accepted does not hold a former primary again`() {
@@ -186,8 +195,7 @@ import Testing
             view.facts["db2"]!.channels[0] = .init()
             (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
             view.facts["db1"]!.executed = ServerSamples.set("db1:1-11")
-            view.facts["db1"]!.hasToldWithoutACK = true
-            let isUndone = FailoverDecision(view).next == .change(.standing(.undoing, of: "db1"))
+            let isUndone = FailoverDecision(view).next == .change(.standing(.undoing, of: "db1", reason: "\(ServerSamples.set("db1:11"))"))
             #expect(isUndone == !reason.isEmpty)
         }
     }

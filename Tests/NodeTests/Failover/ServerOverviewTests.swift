@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import NIOCore
 import Testing
 
@@ -7,19 +8,12 @@ import Testing
 
 /// What is reported to people and load balancers about the registered servers.
 @Suite struct ServerOverviewTests {
-    /// The step after which db2 is the primary, and db1 was left.
-    private static func replace(_ settings: inout ClusterSettings) {
-        _ = settings.closePrimary(of: 1, because: .request, at: 1)
-        _ = settings.choosePrimary("db2", of: 2, at: 1)
-        _ = settings.openPrimary("db2", of: 2, at: 1)
-    }
-
     @Test func `each server has a role, and the nodes that reach it`() throws {
         var answer = ServerSamples.overview(seen: { $0.facts["db3"] = nil }, reported: { $0.silent = ["db3"] }).answer
         #expect(answer.servers.map(\.role) == [.primary, .replica, .gone])
         #expect(answer.servers.map(\.reachedBy) == [["n1", "n2"], ["n1", "n2"], []])
         #expect(answer.primary == PrimaryAnswer(server: "db1", address: "db1:3306", epoch: 1, step: .open) && answer.waitsFor == nil)
-        answer = ServerSamples.overview(Self.replace).answer
+        answer = ServerSamples.overview(ServerSamples.replace).answer
         #expect(answer.servers.map(\.role) == [.left, .primary, .replica] && answer.primary.epoch == 2)
     }
 
@@ -34,91 +28,12 @@ import Testing
         #expect(server.problems.count == 1 && overview.answer.servers[2].problems.isEmpty)
     }
 
-    struct Case: Sendable {
-        var title: String
-        var change: @Sendable (inout ClusterSettings) -> Void = { _ in }
-        var seen: @Sendable (inout FailoverDecision.View) -> Void = { _ in }
-        var silent: [String] = []
-        /// The codes, and a part of the first message.
-        var alerts: [String]
-        var message = ""
-    }
-
-    private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { view in
-        view.facts["db1"] = nil
-        view.isPrimarySilent = true
-    }
-
-    @Test(arguments: [
-        Case(title: "all is well", alerts: []),
-        Case(
-            title: "the primary is gone, and nobody has allowed a failover", seen: lost, silent: ["db1"], alerts: ["primary_gone"],
-            message: "automatic failover is off"),
-        Case(
-            title: "the primary is gone, and may have reported commits that the cluster lacks", change: { $0.failover.isAutomatic = true },
-            seen: { view in
-                lost(&view)
-                view.doubt = "another replica is connected"
-            }, silent: ["db1"], alerts: ["primary_gone"], message: "can be lost (another replica is connected)"),
-        Case(
-            title: "the primary is gone, and is about to be replaced", change: { $0.failover.isAutomatic = true }, seen: lost,
-            silent: ["db1"], alerts: []),
-        Case(
-            title: "all are gone", change: { $0.failover.isAutomatic = true },
-            seen: { view in
-                lost(&view)
-                view.facts = [:]
-            }, silent: ["db1", "db2", "db3"], alerts: ["primary_gone", "server_unsuitable", "server_unsuitable"],
-            message: "no other server can become the primary"),
-        Case(
-            title: "there is no primary", change: { _ = $0.closePrimary(of: 1, because: .request, at: 1) },
-            alerts: ["no_primary"], message: "there is no primary"),
-        Case(
-            title: "semi-synchronous replication is off", seen: { $0.facts["db1"]!.waitsForACK = false }, alerts: ["primary_semi_sync"],
-            message: "commits at the primary db1 can be lost"),
-        Case(title: "another replica acknowledges", seen: { $0.facts["db1"]!.semiSyncReplicas = 2 }, alerts: ["primary_semi_sync"]),
-        Case(
-            title: "a former primary waits for a person",
-            change: { settings in
-                replace(&settings)
-                _ = settings.setStanding(.held, of: "db1", reason: "it has lost rows")
-            }, alerts: ["server_held"], message: "it has lost rows"),
-        Case(
-            title: "a server is never to be the primary",
-            change: { settings in
-                var server = settings.failover["db3"]!
-                server.priority = 0
-                settings.register(server, at: 1)
-            }, seen: { $0.facts["db3"] = nil }, silent: ["db3"], alerts: []),
-        Case(title: "this node has just started", seen: { $0.facts = [:] }, alerts: []),
-    ])
-    func `an alert names what needs a person`(given: Case) {
-        let alerts = ServerSamples.overview(given.change, seen: given.seen, reported: { $0.silent = given.silent }).alerts
-        #expect(alerts.map(\.code) == given.alerts)
-        #expect(alerts.first?.message.contains(given.message) ?? given.message.isEmpty, "\(alerts)")
-    }
-
-    @Test func `what a server lacks is shown with what to do, and does not keep it from being the primary`() {
-        let overview = ServerSamples.overview(seen: { view in
-            view.facts["db2"]!.limits = ["its user could not undo transactions"]
-            view.facts["db2"]!.persisted = []
-            view.facts["db2"]!.waitsForACK = true
-            view.facts["db3"]!.channels = []
-        })
-        let problems = overview.answer.servers.map(\.problems)
-        #expect(problems[0].isEmpty && problems[1].count == 3 && problems[1][0] == "its user could not undo transactions")
-        #expect(problems[1][1].contains("run SET PERSIST_ONLY super_read_only = ON"))
-        #expect(problems[1][2].contains("run SET PERSIST rpl_semi_sync_source_enabled = OFF"))
-        #expect(problems[2].first?.contains("run kingbus-ctl attach mysql://root@db3:3306") == true)
-        #expect(overview.alerts.isEmpty)
-    }
-
     @Test func `a primary that came back without its last transactions shows which ones`() {
         let overview = ServerSamples.overview(seen: { view in
             (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
             view.facts["db1"]!.executed = ServerSamples.set("db1:1-9")
         })
-        #expect(overview.answer.servers[0].problems == ["it has lost transactions: \(ServerSamples.set("db1:10"))"])
+        #expect(overview.answer.servers[0].problems.first?.hasPrefix("it has lost transactions: \(ServerSamples.set("db1:10")).") == true)
     }
 
     @Test func `transactions that a running primary has lost are shown as soon as nothing is pulled from it`() {
@@ -130,14 +45,14 @@ import Testing
         }
         // Its answer may be older than the log.
         #expect(problems(isBarred: false).isEmpty)
-        #expect(problems(isBarred: true) == ["it has lost transactions: \(ServerSamples.set("db1:10"))"])
+        #expect(problems(isBarred: true).first?.hasPrefix("it has lost transactions: \(ServerSamples.set("db1:10")).") == true)
     }
 
     @Test func `a person who registers the primary need not switch semi-synchronous replication on`() {
         var overview = ServerSamples.overview(seen: { $0.facts["db1"]!.waitsForACK = false })
         #expect(overview.answer.servers[0].problems.count == 1)
-        overview.advice["db1"] = ["sync_binlog is 0: run SET PERSIST sync_binlog = 1"]
-        #expect(overview.answer.servers[0].problems == overview.advice["db1"])
+        overview.added = "db1"
+        #expect(overview.answer.servers[0].problems.isEmpty)
     }
 
     // MARK: - Who reaches the primary
@@ -244,26 +159,39 @@ import Testing
                 == true)
     }
 
+    @Test func `a person can name a server while a change waits`() {
+        #expect(refusal(FailoverRequest(to: "db3"), { _ = $0.closePrimary(of: 1, because: .silence, at: 1) }) == nil)
+    }
+
     // MARK: - Load balancers
 
     private func probe(_ facts: ServerFacts?, after change: (inout ClusterSettings) -> Void = { _ in }) -> ServerProbe {
-        ServerProbe(settings: ServerSamples.settings(change).failover, log: ServerSamples.set("db1:1-10"), facts: facts)
+        ServerProbe(
+            settings: ServerSamples.settings(change).failover, log: ServerSamples.set("db1:1-10"),
+            answer: facts.map { .init(facts: $0, askedAt: .now()) })
     }
 
     @Test func `clients write to the open primary only, and the log decides which one that is`() {
         let facts = ServerSamples.facts("db1")
         #expect(probe(facts).reasonNotToWrite(to: "db1") == nil)
-        #expect(probe(nil).reasonNotToWrite(to: "db1") == nil)
-        #expect(probe(ServerSamples.facts("db2")).reasonNotToWrite(to: "db1") == "it does not accept writes")
+        #expect(probe(nil).reasonNotToWrite(to: "db1") == "it does not answer")
+        #expect(probe(nil).reasonNotToWrite(to: "db1", isWritableForOthers: true) == nil)
+        var closed = facts
+        closed.isOffline = true
+        #expect(probe(closed).reasonNotToWrite(to: "db1") == "it does not accept clients")
+        closed.isReadOnly = true
+        #expect(probe(closed).reasonNotToWrite(to: "db1") == "it does not accept writes")
         #expect(probe(facts).reasonNotToWrite(to: "db2") == "it is not the primary")
-        #expect(probe(facts, after: Self.replace).reasonNotToWrite(to: "db1") == "it is not the primary")
+        #expect(probe(facts, after: ServerSamples.replace).reasonNotToWrite(to: "db1") == "it is not the primary")
         #expect(probe(nil).reasonNotToWrite(to: "db9") == "it is not registered")
     }
 
     @Test func `clients read from replicas that are not too far behind, and never from a former primary`() {
         var facts = ServerSamples.facts("db2")
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 0) == nil)
-        facts.executed = ServerSamples.set("db1:1-9")
+        facts.isReadOnly = false
+        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: nil) == "it accepts writes")
+        (facts.isReadOnly, facts.executed, facts.channels[0].lagSeconds) = (true, ServerSamples.set("db1:1-9"), nil)
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: nil) == nil)
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 5) == "its lag is not known")
         facts.channels[0].lagSeconds = 6
@@ -273,7 +201,7 @@ import Testing
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 6) == "it does not accept clients")
         #expect(probe(nil).reasonNotToRead(from: "db2", maxLag: nil) == "it does not answer")
         #expect(probe(ServerSamples.facts("db1")).reasonNotToRead(from: "db1", maxLag: nil) == "it is the primary")
-        let former = probe(ServerSamples.facts("db2"), after: Self.replace).reasonNotToRead(from: "db1", maxLag: nil)
+        let former = probe(ServerSamples.facts("db2"), after: ServerSamples.replace).reasonNotToRead(from: "db1", maxLag: nil)
         #expect(former == "it was the primary, and does not replicate again yet")
     }
 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import NIOCore
 
 @testable import kingbus_node
@@ -32,10 +33,24 @@ enum ServerSamples {
         facts.executed = set("db1:1-10")
         let isPrimary = name == "db1"
         (facts.isReadOnly, facts.isSuperReadOnly, facts.waitsForACK) = (!isPrimary, !isPrimary, isPrimary)
-        var channel = ServerFacts.Channel()
+        var channel = ReplicationChannel()
         (channel.isReceiving, channel.isConnected, channel.isApplying) = (!isPrimary, !isPrimary, !isPrimary)
+        if !isPrimary { channel.lagSeconds = 0 }
         facts.channels = [channel]
         return facts
+    }
+
+    /// The steps after which db2 is the primary, and db1 was left.
+    static func replace(_ settings: inout ClusterSettings) {
+        _ = settings.closePrimary(of: 1, because: .request, at: 1)
+        _ = settings.choosePrimary("db2", of: 2, at: 1)
+        _ = settings.openPrimary("db2", of: 2, at: 1)
+    }
+
+    /// The state of the servers after ``replace(_:)``, if db1 has restarted.
+    static func replaced(_ view: inout FailoverDecision.View) {
+        (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK, view.facts["db2"]!.channels) = (false, true, [ReplicationChannel()])
+        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
     }
 
     /// What n1 knows. n1 and n2 reach all servers, and n3 has not reported.
@@ -45,8 +60,9 @@ enum ServerSamples {
     ) -> ServerOverview {
         var view = FailoverDecision.View(settings: settings(change).failover, log: set("db1:1-10"), required: set("db1:1-10"))
         for name in names { view.facts[name] = facts(name) }
-        view.now = 10_000
+        (view.now, view.isPulling) = (10_000, true)
         seen(&view)
+        for name in view.facts.keys { view.facts[name]?.judge() }
         var own = ClusterFixture.report("n1", role: .leader)
         var failover = FailoverReport()
         reported(&failover)

@@ -12,4 +12,18 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case opensTooEarly
     /// GTIDs of undone transactions are not given to empty ones.
     case keepsGTIDs
+    /// The fence takes all transactions of a server for unreported, and not only those that still wait.
+    case fenceProvesAll
+    /// A clean shutdown, which reports all waiting commits, is taken for a crash.
+    case trustsShutdown
+    /// What was written to a replica is given away as if it were harmless.
+    case coversErrantRows
+    /// What was written during the undoing counts as undone.
+    case countsLaterWrites
+    /// A primary is replaced automatically although it was seen to report commits without an ACK.
+    case ignoresDoubt
+    /// A replication filter is not noticed.
+    case ignoresFilters
+    /// A server is opened while a replica accepts writes.
+    case ignoresWritableReplicas
 }

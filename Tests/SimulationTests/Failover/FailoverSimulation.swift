@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 import NIOCore
 import TestSupport
 
@@ -32,7 +33,7 @@ final class FailoverSimulation {
     private var hasLeader = true
     private var memory = FailoverMemory()
     private var ownStep: PrimaryStep?
-    /// It waits for the end of a task or the commit of a step.
+    /// It waits for the commit of a step.
     private var isBusy = false
     private var isPulling = false
     /// The connection on which a batch is being stored.
@@ -70,6 +71,7 @@ final class FailoverSimulation {
             server.isReplicating = server.number > 0
             lastSign[server.name] = 0
         }
+        servers[1].hasFilter = chance(10)
     }
 
     // MARK: - Running
@@ -225,6 +227,7 @@ final class FailoverSimulation {
         var view = FailoverDecision.View(settings: settings.failover, log: executed, required: executed)
         view.facts = recent.mapValues(\.facts)
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
+        if sabotage != .ignoresDoubt { view.doubt = doubt }
         view.isPulling = isPulling
         view.isOwnStep = ownStep != nil && ownStep == settings.failover.primary
         view.address = HostPort(host: "n1", port: 3307)
@@ -232,7 +235,31 @@ final class FailoverSimulation {
         view.now = now / 1000
         memory.complete(&view, with: recent, at: clock)
         if sabotage == .opensTooEarly { view.required = GTIDSet() }
+        for (name, var facts) in view.facts where sabotage == .ignoresFilters || sabotage == .ignoresWritableReplicas {
+            if sabotage == .ignoresFilters { facts.channels[0].filters = [:] }
+            if sabotage == .ignoresWritableReplicas, isReplica(name) { facts.isReadOnly = true }
+            if !facts.findings.isEmpty { facts.judge() }
+            view.facts[name] = facts
+        }
         return view
+    }
+
+    private var doubt: String? {
+        guard let facts = settings.failover.openPrimary.flatMap({ answers[$0.name]?.facts }) else { return nil }
+        return facts.weaknesses.first ?? (facts.executed.isSubset(of: executed) ? nil : "it has transactions that the log lacks")
+    }
+
+    private func isReplica(_ name: String) -> Bool {
+        settings.failover.primary?.server != name && [.member, .held].contains(settings.failover[name]?.standing)
+    }
+
+    /// Checks a step against what the servers have answered.
+    private func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
+        if case .close(.silence, _, _) = change, let doubt { fail("the primary is replaced automatically, although \(doubt)") }
+        guard case .open = change else { return }
+        for name in view.facts.keys where isReplica(name) && answers[name]?.facts.isReadOnly == false {
+            fail("a server is opened while \(name) accepts writes")
+        }
     }
 
     private func decide() {
@@ -242,8 +269,10 @@ final class FailoverSimulation {
         let epoch = settings.failover.primary?.epoch ?? 0
         switch FailoverDecision(view).next {
         case .wait: return
-        case .change(let change): record(change, epoch)
-        case .perform(let task, let name): perform(task, at: name, epoch)
+        case .change(let change):
+            check(change, view)
+            record(change, epoch)
+        case .perform(let task, let name): perform(task, at: name)
         }
     }
 
@@ -260,33 +289,36 @@ final class FailoverSimulation {
         }
     }
 
-    private func perform(_ task: ServerTask, at name: String, _ epoch: UInt64) {
+    private func perform(_ task: ServerTask, at name: String) {
         guard let server = server(name) else { return }
-        if sabotage == .keepsGTIDs, case .giveAway(let gtids) = task {
+        if sabotage == .keepsGTIDs, case .giveAway(let gtids, _) = task {
             // As if they were there.
             executed.formUnion(gtids)
             return
         }
-        isBusy = true
-        let term = term
+        let (term, owner) = (term, task.owner(at: name))
+        memory.began(task, for: owner)
         // The server may get the statements after the leader has died.
         later(draw(500...(chance(10) ? 3_000_000 : 50_000))) { simulation in
-            var failure: ServerTaskError?
-            do throws(ServerTaskError) { try server.perform(task, simulation.sabotage) } catch { failure = error }
-            simulation.note("\(name): \(task.name)\(failure.map { " failed: \($0.reason)" } ?? "")")
+            let outcome = server.perform(task, simulation.sabotage)
+            simulation.note("\(name): \(task.name)\(outcome.failure.map { " failed: \($0.reason)" } ?? "")")
+            if outcome.failure == nil, case .undo = task { simulation.undone(at: server) }
             guard simulation.term == term, simulation.hasLeader else { return }
-            simulation.isBusy = false
-            let primary = simulation.settings.failover.primary
-            simulation.memory.ended(
-                at: name, hasFailed: failure != nil, isCandidate: primary?.server == name && primary?.step == .chosen, at: simulation.clock)
-            if let failure {
-                if failure.needsPerson { simulation.record(.standing(.held, of: name, reason: failure.reason), epoch) }
-            } else if case .undo = task {
-                simulation.totals.undone += 1
-                let earlier = simulation.settings.failover[name]?.surplus ?? GTIDSet()
-                let surplus = server.executed.subtracting(simulation.executed).union(earlier)
-                simulation.record(.standing(.undone, of: name, surplus: surplus), epoch)
-            }
+            simulation.memory.ended(for: owner, with: outcome, at: simulation.clock)
+        }
+    }
+
+    private func undone(at server: SimulatedServer) {
+        totals.undone += 1
+        if let row = server.reportedAlone.subtracting(server.rows).subtracting(rows).first {
+            fail("\(server.name) has reported row \(row) to its client, and it is undone without a person")
+        }
+        guard !isHealed, settings.failover[server.name]?.standing == .undoing, chance(10) else { return }
+        note("somebody writes at \(server.name) during the undoing")
+        server.commitDuringUndoing(row: nextRow)
+        nextRow += 1
+        if sabotage == .countsLaterWrites {
+            _ = settings.setStanding(.undone, of: server.name, surplus: server.executed.subtracting(executed))
         }
     }
 
@@ -297,7 +329,7 @@ final class FailoverSimulation {
         later(draw(1_000_000...8_000_000)) { $0.causeFault() }
         let primary = settings.failover.openPrimary.flatMap { self.server($0.name) }
         let server = chance(70) ? primary ?? servers[0] : servers[Int.random(in: servers.indices, using: &random)]
-        switch Int.random(in: 0..<10, using: &random) {
+        switch Int.random(in: 0..<12, using: &random) {
         case 0...3 where server.isRunning:
             note("\(server.name) is killed")
             totals.kills += 1
@@ -309,14 +341,39 @@ final class FailoverSimulation {
             server.hasDDL = chance(10)
             later(draw(200_000...15_000_000)) { _ in server.isReachable = true }
         case 6...7: changeLeader()
+        case 10...11 where server.isRunning && settings.failover.primary?.step == .open: tamper(with: server)
         default: requestChange()
+        }
+    }
+
+    /// A person does something at a server after which commits end without an ACK.
+    private func tamper(with server: SimulatedServer) {
+        guard server.name == settings.failover.openPrimary?.name else {
+            guard settings.failover[server.name]?.standing == .member else { return }
+            note("\(server.name) is made writable")
+            server.setWritable(true)
+            return later(draw(200_000...10_000_000)) { if $0.isReplica(server.name), !server.isReadOnly { server.setWritable(false) } }
+        }
+        let shutsDown = chance(50)
+        note("\(server.name) is cut off, and \(shutsDown ? "shut down" : "stops waiting")")
+        // Kingbus may or may not see that commits have stopped waiting.
+        later(draw(0...600_000)) { _ in server.isReachable = false }
+        later(draw(0...(shutsDown ? 2_000_000 : 600_000))) { _ in
+            guard server.isRunning else { return }
+            if shutsDown { server.shutDown() } else { server.switchWaitingOff() }
+        }
+        later(draw(3_000_000...15_000_000)) { simulation in
+            server.isReachable = true
+            simulation.restart(server)
         }
     }
 
     private func restart(_ server: SimulatedServer) {
         guard !server.isRunning else { return }
         let standing = settings.failover[server.name]?.standing
-        if standing == .left, server.isReachable, settings.failover.openPrimary != nil, chance(50) {
+        if standing == .left, settings.failover[server.name]?.reason == "", server.isReachable, settings.failover.openPrimary != nil,
+            chance(50)
+        {
             let surplus = server.trim(to: executed)
             note("\(server.name) is trimmed by \(surplus)")
             if !surplus.isEmpty { _ = settings.setStanding(.left, of: server.name, surplus: surplus) }
@@ -341,12 +398,12 @@ final class FailoverSimulation {
     private func requestChange() {
         guard hasLeader, let target = servers.randomElement(using: &random) else { return }
         let epoch = settings.failover.primary?.epoch ?? 0
-        let isForced = chance(30)
+        let (isForced, doubt) = (chance(30), doubt)
         // The node refuses a change if no other server can become the primary.
         guard !FailoverDecision(makeView()).candidates(besides: [settings.failover.primary?.server ?? ""]).isEmpty else { return }
         let isAccepted =
             isForced
-            ? settings.closePrimary(of: epoch, because: .request, to: target.name, at: now / 1000)
+            ? FailoverDecision.Change.close(.request, target: target.name, doubt: doubt).apply(to: &settings, epoch: epoch, at: now / 1000)
             : settings.leavePrimary(to: target.name, at: now / 1000)
         guard isAccepted else { return }
         ownStep = settings.failover.primary
@@ -366,6 +423,7 @@ final class FailoverSimulation {
     /// A person copies the primary's data to servers that cannot be brought back automatically, and starts replication that somebody has stopped.
     private func help() {
         later(1_000_000) { $0.help() }
+        for server in servers where !server.isRunning { restart(server) }
         let primary = settings.failover.primary
         for server in servers where settings.failover[server.name]?.standing == .member && primary?.server != server.name {
             if primary?.step == .open, server.executed.isSubset(of: executed) { server.isReplicating = true }
@@ -373,7 +431,7 @@ final class FailoverSimulation {
         for server in servers where settings.failover[server.name]?.standing == .held {
             note("\(server.name) gets a copy")
             server.clone(log)
-            _ = settings.setStanding(.fenced, of: server.name)
+            _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())
         }
     }
 }

@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 
 @testable import kingbus_node
 
@@ -41,6 +42,14 @@ final class SimulatedServer {
     private(set) var reported: [Int] = []
     /// How many of them the simulation has looked for in the log.
     var checkedReports = 0
+    /// Rows of commits that were reported without an ACK, because of what a person did. Only a person may give them up.
+    private(set) var reportedAlone: Set<Int> = []
+    /// Whether a person has let commits end without an ACK.
+    private(set) var isTampered = false
+    /// The transactions that waited for an ACK when it crashed.
+    private var crashed = GTIDSet()
+    /// Whether a replication filter leaves out every other row.
+    var hasFilter = false
 
     init(number: Int) {
         self.number = number
@@ -58,10 +67,12 @@ final class SimulatedServer {
         facts.isSuperReadOnly = isReadOnly
         facts.isOffline = isOffline
         facts.waitsForACK = waitsForACK
-        var channel = ServerFacts.Channel()
+        var channel = ReplicationChannel()
         channel.isReceiving = isReplicating
         channel.isApplying = isReplicating
+        if hasFilter { channel.filters = ["replicate_ignore_db": "shop"] }
         facts.channels = [channel]
+        if hasFilter { facts.judge() }
         return facts
     }
 
@@ -70,6 +81,16 @@ final class SimulatedServer {
     /// A client commits a row, if it can write.
     func commit(row: Int) {
         guard isRunning, !isReadOnly, !isOffline else { return }
+        write(row)
+    }
+
+    /// An administrator commits a row while the server is writable for the undoing.
+    func commitDuringUndoing(row: Int) {
+        isTampered = true
+        write(row)
+    }
+
+    private func write(_ row: Int) {
         for item in items where item.transaction.gtid.source == uuid { lastNumber = max(lastNumber, item.transaction.gtid.number) }
         lastNumber += 1
         guard let gtid = GTID(source: uuid, number: lastNumber) else { return }
@@ -80,7 +101,6 @@ final class SimulatedServer {
 
     /// Commits empty transactions under these GTIDs.
     func giveAway(_ gtids: GTIDSet) {
-        let waiting = items.lazy.filter(\.isWaiting).reduce(into: GTIDSet()) { $0.insert($1.transaction.gtid) }
         for entry in gtids.subtracting(executed).subtracting(waiting).entries {
             for range in entry.ranges {
                 for number in range {
@@ -97,7 +117,8 @@ final class SimulatedServer {
         for index in items.indices where index <= last && items[index].isWaiting {
             items[index].isWaiting = false
             execute(items[index].transaction)
-            if reports, items[index].hasClient, let row = items[index].transaction.row { reported.append(row) }
+            guard reports, items[index].hasClient, let row = items[index].transaction.row else { continue }
+            if isTampered { reportedAlone.insert(row) } else { reported.append(row) }
         }
     }
 
@@ -127,6 +148,8 @@ final class SimulatedServer {
     /// Applies transactions of the log.
     func replicate(_ transactions: [Transaction]) {
         for transaction in transactions where transaction.serverID != number && !executed.contains(transaction.gtid) {
+            var transaction = transaction
+            if hasFilter, transaction.row?.isMultiple(of: 2) == true { transaction.row = nil }
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
         }
@@ -137,14 +160,36 @@ final class SimulatedServer {
 
     // MARK: - Life
 
-    func kill() { isRunning = false }
+    /// A crash after a person's change that Kingbus has not seen is a limit of the proof, which the manual names. So such a server is shut down.
+    func kill() {
+        guard !isTampered else { return shutDown() }
+        crashed = waiting
+        isRunning = false
+    }
+
+    /// A clean shutdown reports all waiting commits.
+    func shutDown() {
+        switchWaitingOff()
+        isRunning = false
+    }
+
+    /// A person switches semi-synchronous replication off.
+    func switchWaitingOff() {
+        (isTampered, waitsForACK) = (true, false)
+        endWaiting(through: items.count - 1, reports: true)
+    }
+
+    /// A person changes `read_only` at a replica.
+    func setWritable(_ isWritable: Bool) { (isTampered, isReadOnly) = (true, !isWritable) }
+
+    private var waiting: GTIDSet { items.lazy.filter(\.isWaiting).reduce(into: GTIDSet()) { $0.insert($1.transaction.gtid) } }
 
     /// Starts again as a read-only replica. What waited for an ACK is committed then.
     func restart() {
         isRunning = true
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
-        (isReadOnly, waitsForACK, isOffline, isReplicating) = (true, false, false, true)
+        (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, true, false)
     }
 
     /// Removes the transactions at the end of the binlog that the log does not have, before a start. If there are others before them, all stay.
@@ -159,7 +204,7 @@ final class SimulatedServer {
 
     /// Takes the data of the log, as a clone of the primary would.
     func clone(_ log: [Transaction]) {
-        (items, rows, executed, hasDDL) = ([], [], GTIDSet(), false)
+        (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
@@ -169,25 +214,39 @@ final class SimulatedServer {
     // MARK: - Tasks
 
     /// Does what `ServerTask.perform(at:)` does at a real server.
-    func perform(_ task: ServerTask, _ sabotage: FailoverSabotage?) throws(ServerTaskError) {
-        guard answers else { throw ServerTaskError(reason: "\(name) does not answer") }
+    func perform(_ task: ServerTask, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
+        func failed(_ reason: String, needsPerson: Bool = false) -> ServerTask.Outcome {
+            ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsPerson: needsPerson))
+        }
+        guard answers else { return failed("\(name) does not answer") }
         switch task {
-        case .open: (isReadOnly, waitsForACK, isOffline) = (false, sabotage != .opensWithoutACKs, false)
+        case .open: (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
+        case .restoreWaiting: (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false)
+        case .restorePrimary: break
+        case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
         case .receive: isReplicating = true
         case .endReplication: isReplicating = false
         case .fence:
+            let unreported = sabotage == .fenceProvesAll ? waiting.union(executed) : waiting
             if sabotage != .endsWaitingFirst { for index in items.indices { items[index].hasClient = false } }
             endWaiting(through: items.count - 1, reports: true)
             (isReadOnly, waitsForACK, isOffline) = (true, false, true)
+            return ServerTask.Outcome(expendable: unreported)
+        case .examine(let surplus, let doubt):
+            let changes = items.map(\.transaction).filter { $0.row != nil && surplus.contains($0.gtid) }
+            let isCrash = doubt == nil && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
+            let isCovered = sabotage == .coversErrantRows && doubt?.contains("replica") == true
+            return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsPerson: true)
         case .undo(let surplus):
-            guard !hasDDL else { throw ServerTaskError(reason: "a table was created", needsPerson: true) }
-            guard sabotage != .undoesNothing else { return }
+            guard !hasDDL else { return failed("a table was created", needsPerson: true) }
+            guard sabotage != .undoesNothing else { break }
             for item in items where surplus.contains(item.transaction.gtid) { if let row = item.transaction.row { rows.remove(row) } }
-        case .giveAway(let gtids):
-            guard !isReadOnly else { throw ServerTaskError(reason: "\(name) is read-only") }
+        case .giveAway(let gtids, _):
+            guard !isReadOnly else { return failed("\(name) is read-only") }
             giveAway(gtids)
         case .replicate: (isReplicating, isOffline) = (true, false)
         }
+        return ServerTask.Outcome()
     }
 }

@@ -36,13 +36,18 @@ extension Node {
         if primary.step == .leaving, !isForced, request.to ?? primary.target == primary.target {
             return FailoverAnswer(epoch: primary.epoch)
         }
-        try serverOverview().check(request)
+        let overview = serverOverview()
+        try overview.check(request)
+        let target = request.to ?? ""
+        guard primary.step == .open || primary.step == .leaving else {
+            try await step { $0.redirectPrimary(to: target, of: primary.epoch) }
+            return FailoverAnswer(epoch: primary.epoch - 1)
+        }
+        let closing = FailoverDecision.Change.close(.request, target: target, doubt: overview.view.doubt)
         try await step { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }
-            return isForced
-                ? settings.closePrimary(of: primary.epoch, because: .request, to: request.to ?? "", at: now)
-                : settings.leavePrimary(to: request.to ?? "", at: now)
+            return isForced ? closing.apply(to: &settings, epoch: primary.epoch, at: now) : settings.leavePrimary(to: target, at: now)
         }
         return FailoverAnswer(epoch: primary.epoch)
     }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Log
+import MySQLClient
 import NIOCore
 
 /// `GET /metrics`.
@@ -89,6 +90,15 @@ extension Node {
             metrics.gauge(
                 "kingbus_server_primary", "1 if a registered MySQL server is the primary.", labels: ["server": server.name],
                 registered.openPrimary?.name == server.name ? 1 : 0)
+            guard registered.openPrimary?.name != server.name, let answer = answers[server.name] else { continue }
+            let channel = answer.facts.channel
+            metrics.gauge(
+                "kingbus_server_replicating", "1 if a registered replica receives and applies transactions.",
+                labels: ["server": server.name],
+                channel?.isConnected == true && channel?.isApplying == true ? 1 : 0)
+            metrics.gauge(
+                "kingbus_server_lag_seconds", "How old the data of a registered replica is, at least.", labels: ["server": server.name],
+                answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds)
         }
     }
 

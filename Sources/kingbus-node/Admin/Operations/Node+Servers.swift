@@ -8,21 +8,27 @@ import NIOCore
 /// The registered MySQL servers.
 extension Node {
     /// The servers as this node sees them.
-    func serverOverview() -> ServerOverview { ServerOverview(view: failover.view(), cluster: clusterView()) }
+    func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
+        ServerOverview(
+            view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(committed.snapshot.state.serverUUID)",
+            loginFailures: failover.watch.loginFailures)
+    }
 
     func serversAnswer() -> ServersAnswer { serverOverview().answer }
 
     // MARK: - Load balancers
 
-    func reasonNotToWrite(to name: String) -> String? { probe(name).reasonNotToWrite(to: name) }
+    func reasonNotToWrite(to name: String) -> String? {
+        probe(name).reasonNotToWrite(to: name, isWritableForOthers: clusterView().isWritable(name))
+    }
 
     func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? { probe(name).reasonNotToRead(from: name, maxLag: maxLag) }
 
     private func probe(_ name: String) -> ServerProbe {
         // Take the answer first, so that it does not look older than it is.
-        let facts = failover.watch.answers[name]?.facts
+        let answer = failover.watch.answers[name]
         let state = committed.snapshot.state
-        return ServerProbe(settings: state.settings.failover, log: state.executed, facts: facts)
+        return ServerProbe(settings: state.settings.failover, log: state.executed, answer: answer)
     }
 
     // MARK: - Changes
@@ -39,8 +45,8 @@ extension Node {
         do throws(ClusterSettings.LevelError) { try trial.checkLevel() } catch {
             throw AdminError(error, clusterView().obstacles(to: error.level))
         }
-        let visit = try await visit(admission)
-        admission.identify(visit.facts)
+        let facts = try await visit(admission)
+        admission.identify(facts)
         try await change { [admission] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
             settings.register(admission.server, at: UnixTime.now.seconds)
@@ -48,21 +54,23 @@ extension Node {
         logger.notice(
             "a MySQL server was registered", metadata: ["name": "\(admission.server.name)", "address": "\(admission.server.address)"])
         var overview = serverOverview()
-        overview.view.facts[admission.server.name] = visit.facts
-        overview.advice[admission.server.name] = visit.advice
+        overview.view.facts[admission.server.name] = facts
+        overview.view.serverIDs[admission.server.name] = facts?.serverID
+        overview.added = admission.server.name
         return overview.answer
     }
 
     /// Visits a server on a thread of its own, because each question blocks.
-    private func visit(_ admission: ServerAdmission) async throws(AdminError) -> ServerAdmission.Visit {
+    private func visit(_ admission: ServerAdmission) async throws(AdminError) -> ServerFacts? {
+        let serverIDs = failover.watch.lastAnswers.mapValues(\.facts.serverID)
         var thread: WorkerThread?
-        let result: Result<ServerAdmission.Visit, AdminError> = await withCheckedContinuation { continuation in
+        let result: Result<ServerFacts?, AdminError> = await withCheckedContinuation { continuation in
             thread = WorkerThread { [committed] in
-                let result: Result<ServerAdmission.Visit, AdminError>
+                let result: Result<ServerFacts?, AdminError>
                 do throws(AdminError) {
                     let visit = try admission.visit { (facts) throws(AdminError) in
                         let state = committed.snapshot.state
-                        try admission.check(facts, state.settings, log: state.executed)
+                        try admission.check(facts, state.settings, log: state.executed, serverIDs: serverIDs)
                     }
                     result = .success(visit)
                 } catch { result = .failure(error) }
@@ -88,7 +96,8 @@ extension Node {
         if server.standing == .held {
             try await step { settings in
                 // The reason stays: it is what the person has accepted.
-                settings.failover[name]?.standing == .held && settings.setStanding(.fenced, of: name, reason: server.reason)
+                settings.failover[name]?.standing == .held
+                    && settings.setStanding(.fenced, of: name, surplus: server.surplus, reason: server.reason)
             }
         }
         return serversAnswer()
@@ -132,7 +141,9 @@ extension ClusterSettings {
         }
         guard failover.openPrimary?.name != name else { throw refuse("it is the primary, and Kingbus pulls what it has in addition") }
         switch server.standing {
-        case .left: break
+        case .left:
+            // After a crash, MySQL rolls back what is not in its binary log, also if it has reported the commit.
+            guard server.reason.isEmpty else { throw refuse("it may have reported them to clients: \(server.reason)") }
         case .member: throw refuse("it was not the primary, or has replicated since")
         // Its tables may have the transactions already.
         case .fenced: throw refuse("its waiting commits were ended, so they may be in its tables")
@@ -141,8 +152,7 @@ extension ClusterSettings {
         }
         guard failover.openPrimary != nil else { throw refuse("no server is the primary, so this one may have to become it again") }
         guard earlier.isEmpty else {
-            let shown = earlier.text(upTo: MySQLService.maxLoggedBytes)
-            throw refuse("transactions that the cluster does not have are also in an earlier file: \(shown)")
+            throw refuse("transactions that the cluster does not have are also in an earlier file: \(earlier.brief)")
         }
         if !surplus.isEmpty { _ = setStanding(.left, of: name, surplus: surplus) }
     }

@@ -138,7 +138,7 @@ extension Node {
     func alerts(_ view: ClusterView) -> [AlertAnswer] {
         // Everything else that a removed node knows is out of date.
         if isRemoved { return [AlertAnswer(removed: identity.name)] }
-        return view.alerts + ServerOverview(view: failover.view(), cluster: view).alerts
+        return view.alerts + serverOverview(view).alerts
     }
 
     /// The code of an alert about a disk that is nearly full.

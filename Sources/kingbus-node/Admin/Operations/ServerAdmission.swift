@@ -8,11 +8,13 @@ import MySQLClient
 ///     let admission = ServerAdmission(addition, to: settings, …)
 ///     let facts = try admission.visit { facts throws(AdminError) in try admission.check(facts, settings, log: executed) }
 struct ServerAdmission: Sendable {
-    /// The oldest version in which the variables of semi-synchronous replication have their current names.
+    /// The oldest version with all statements and variables that a failover uses.
     static let minVersion = ServerVersion(8, 0, 26)
 
     /// What is stored. The `server_uuid` is empty until the server has answered.
     private(set) var server: RegisteredServer
+    /// The server as it is registered already; nil if it is new.
+    private let known: RegisteredServer?
     private let url: MySQLURL
     private let password: SecretBytes
     /// The `server_uuid` with which the cluster serves replicas.
@@ -50,6 +52,7 @@ struct ServerAdmission: Sendable {
             }
             password = (try? sealer.open(sealed, label: Upstream.passwordLabel)) ?? []
         }
+        self.known = known
         self.url = url
         self.password = SecretBytes(password)
         server = RegisteredServer(
@@ -84,18 +87,27 @@ struct ServerAdmission: Sendable {
 
     /// Checks whether the server can become the primary one day, and whether its transactions are those of the cluster.
     ///
-    /// - Parameter log: the transactions that the cluster had after the server answered.
+    /// - Parameters:
+    ///   - log: the transactions that the cluster had after the server answered.
+    ///   - serverIDs: the `server_id` of the registered servers, by name.
     /// - Throws: 409 with the reason.
-    func check(_ facts: ServerFacts, _ settings: ClusterSettings, log: GTIDSet) throws(AdminError) {
+    func check(_ facts: ServerFacts, _ settings: ClusterSettings, log: GTIDSet, serverIDs: [String: UInt32]) throws(AdminError) {
         try checkPlace(settings, serverUUID: facts.serverUUID)
-        if let other = facts.channels.first(where: { !$0.name.isEmpty }) {
-            throw .notAdded(
-                "other_channel", "it also replicates on the channel '\(other.name)'", hint: "Remove it: RESET REPLICA ALL FOR CHANNEL '…'")
+        // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
+        let becomesCandidate = settings.failover.servers.isEmpty || server.priority > 0 && known?.priority ?? 0 == 0
+        var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
+        if let other = obstacles.first(where: { $0.name == "channels" }) {
+            throw .notAdded("other_channel", other.problem, hint: other.cure.hint(at: nil))
         }
-        guard facts.obstacles.isEmpty else {
+        if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
+            obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))
+        }
+        guard obstacles.isEmpty else {
+            let isFit =
+                facts.findings(for: .registered, .obstacle).isEmpty && !settings.failover.servers.isEmpty && !facts.obstacles.isEmpty
             throw .notAdded(
-                "server_settings", "it could not become the primary: \(facts.obstacles.joined(separator: "; "))",
-                hint: "Change that, and run the command again.")
+                "server_settings", "it could not become the primary: \(obstacles.problems)",
+                hint: obstacles.hint(at: nil) + (isFit ? " If it is never to be the primary, add it with --priority 0." : ""))
         }
         if let channel = facts.channel, !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
             throw .notAdded(
@@ -103,13 +115,12 @@ struct ServerAdmission: Sendable {
                 hint: "Let it replicate from the cluster: kingbus-ctl attach URL --run")
         }
         // The primary's newest transactions are still on their way.
-        let known = settings.failover[server.name]
         guard known == nil, !settings.failover.servers.isEmpty else { return }
         let surplus = facts.executed.subtracting(log)
         guard surplus.isEmpty else {
             throw .notAdded(
                 "own_transactions",
-                "it has transactions that the cluster does not have: \(surplus.text(upTo: MySQLService.maxLoggedBytes))",
+                "it has transactions that the cluster does not have: \(surplus.brief)",
                 hint: "All servers would get them when it becomes the primary. Give it a new copy of the primary's data.")
         }
     }
@@ -147,13 +158,6 @@ struct ServerAdmission: Sendable {
 
     // MARK: - At the server
 
-    /// What a visit has found out.
-    struct Visit: Sendable {
-        var facts: ServerFacts
-        /// Settings that a person should change, each with the statement for it.
-        var advice: [String]
-    }
-
     /// A person waits for the answer, and the node that has passed the request on waits for six seconds.
     private static let options: MySQLConnection.Options = {
         var options = MySQLConnection.Options()
@@ -164,51 +168,36 @@ struct ServerAdmission: Sendable {
 
     /// Asks the server about itself. If `judge` does not throw an error, the server is also set to be read-only after each restart. This blocks the
     /// thread.
-    func visit(_ judge: (ServerFacts) throws(AdminError) -> Void) throws(AdminError) -> Visit {
+    ///
+    /// - Returns: nil if it is registered with this URL already, and is down. Its password and priority can be changed nevertheless.
+    func visit(_ judge: (ServerFacts) throws(AdminError) -> Void) throws(AdminError) -> ServerFacts? {
         let connection: MySQLConnection
         let facts: ServerFacts
         do throws(ClientError) { connection = try MySQLConnection(to: url, password: password, options: Self.options) } catch {
+            if error.code == .unreachable || error.code == .closed, known?.url == server.url { return nil }
             throw AdminError(error)
         }
         try Self.checkVersion(connection.serverVersion)
         do throws(ClientError) { facts = try ServerFacts(of: connection) } catch { throw AdminError(error) }
         try judge(facts)
         do throws(ClientError) {
-            // Without it, clients could write there after a crash, although another server is the primary by then.
-            try connection.query("SET PERSIST_ONLY super_read_only = ON")
+            // Without it, clients could write there after a crash, although another server is the primary by then. Saving it again would hide from
+            // Kingbus what a former primary's error log has.
+            if !facts.startsReadOnly { for statement in Requirement.readOnlyStart { try connection.query(statement) } }
             // A replica applies nothing while it waits for ACKs. The next statement would wait, too.
-            if facts.isReplicating, facts.waitsForACK { try connection.query("SET PERSIST \(ServerFacts.semiSyncSwitch) = OFF") }
+            if facts.isReplicating, facts.waitsForACK {
+                try connection.query("SET PERSIST \(facts.name(of: Requirement.semiSyncSwitch)) = OFF")
+            }
             // If a client wrote to a replica, only this replica would have the transaction. It could not become the primary any more.
             if facts.isReplicating { try connection.query("SET GLOBAL super_read_only = ON") }
-            return Visit(facts: facts, advice: try Self.advice(connection))
         } catch { throw AdminError(error) }
-    }
-
-    /// The variables without which a server can lose transactions, or `flashback` cannot undo them; with the right values.
-    private static let variables = [
-        "sync_binlog": "1", "innodb_flush_log_at_trx_commit": "1", "binlog_format": "ROW", "binlog_row_image": "FULL",
-    ]
-
-    private static func advice(_ connection: MySQLConnection) throws(ClientError) -> [String] {
-        let names = (variables.keys + ["persisted_globals_load"]).map { "'\($0)'" }.joined(separator: ", ")
-        let rows = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(names))")
-        var found: [String: String] = [:]
-        for row in rows.rows.indices { found[rows.text(row: row, column: 0)?.lowercased() ?? ""] = rows.text(row: row, column: 1) }
-        return advice(found)
-    }
-
-    static func advice(_ found: [String: String]) -> [String] {
-        var advice = variables.sorted { $0.key < $1.key }.compactMap { name, value in
-            found[name].flatMap { $0 == value ? nil : "\(name) is \($0): run SET PERSIST \(name) = \(value)" }
-        }
-        if found["persisted_globals_load"] == "OFF" {
-            advice.append("it ignores SET PERSIST: write super_read_only=ON into its my.cnf, so that it is read-only after a restart")
-        }
-        return advice
+        return facts
     }
 
     /// Notes which server has answered.
-    mutating func identify(_ facts: ServerFacts) { server.serverUUID = facts.serverUUID }
+    ///
+    /// - Parameter facts: from ``visit(_:)``.
+    mutating func identify(_ facts: ServerFacts?) { server.serverUUID = facts?.serverUUID ?? known?.serverUUID ?? "" }
 }
 
 extension MySQLURL {

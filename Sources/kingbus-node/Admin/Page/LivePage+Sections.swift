@@ -73,8 +73,8 @@ extension LivePage {
               chart("rate", "Transactions a second", count, 10)),
             figure(step === "commit" ? "A commit takes" : "A write to the disk takes", duration == null ? "–" : time(duration), "",
               step === "commit" ? "until a majority has stored it" : `at ${node}`, chart(step, "Duration", time, 0.01)),
-            figure("Slowest replica", slowest == null ? "–" : `${time(slowest)} behind`, slowest >= LAGGING ? "warn" : "",
-              replicas.length ? `of ${count(replicas.length)}` : "no replica is connected", chart("slowest", "Slowest replica", time, 5)));
+            figure("Not sent yet", slowest == null ? "–" : time(slowest), slowest >= LAGGING ? "warn" : "",
+              replicas.length ? `to the slowest of ${count(replicas.length)} replicas` : "no replica is connected", chart("slowest", "Not sent yet", time, 5)));
         }
 
         /** A heading and a table, or the text `empty`. */
@@ -120,7 +120,7 @@ extension LivePage {
           const heads = [["Name"], ["Role"], ["Behind", "number"]];
           const note = (text, level) => h("tr", {}, h("td", { colspan: heads.length, class: level }, text));
           const isKnown = (name, problem) =>
-            alerts.some(({ message }) => message.includes(name) && message.includes(problem.replace(/^it /, "")));
+            alerts.some(({ message, hint }) => message.includes(name) && `${message}. ${hint}`.includes(problem.replace(/^it /, "")));
           const rows = servers.map(server => {
             const { name, address, problems } = server, [level, role] = serverRole(server), seconds = lag(server);
             const missing = server.role === "primary" ? 0 : transactions(server.missing_gtid_set || "");

@@ -1,0 +1,113 @@
+import Common
+import MySQLClient
+
+/// Which servers can become the primary, and in which order.
+extension FailoverDecision {
+    /// A candidate is near if its lag is at most this, in seconds.
+    static let nearSeconds: UInt64 = 10
+
+    /// Servers that can become the primary, the best one first.
+    func candidates(besides excluded: Set<String>) -> [String] {
+        let oldest = facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
+        return view.settings.servers
+            .filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil }
+            .map { server in
+                let facts = facts[server.name] ?? ServerFacts()
+                // The most important one first.
+                let drawbacks = [
+                    server.name != view.settings.primary?.target,
+                    !facts.executed.isSubset(of: view.log),
+                    // Writers would wait for it.
+                    facts.isLocked || !isNear(server.name),
+                    // A server of an older release series may not be able to replicate from it.
+                    facts.releaseSeries > oldest,
+                    // The other one would skip its transactions.
+                    twin(of: server.name) != nil,
+                ]
+                let rank = drawbacks.reduce(0) { 2 * $0 + ($1 ? 1 : 0) }
+                return (rank, .max - server.priority, view.required.subtracting(facts.executed).count, server.name)
+            }
+            .sorted(by: <)
+            .map(\.3)
+    }
+
+    /// Whether a server has everything, or can be expected to have it within seconds.
+    func isNear(_ name: String) -> Bool {
+        guard let facts = facts[name] else { return false }
+        let lag = max(view.progress[name]?.behindSeconds ?? 0, facts.channel?.lagSeconds ?? 0)
+        return lag <= Self.nearSeconds || view.required.isSubset(of: facts.executed)
+    }
+
+    /// The name of another server with the same `server_id`; nil if there is none.
+    func twin(of name: String) -> String? {
+        guard let id = view.serverIDs[name] else { return nil }
+        return view.settings.servers.first { $0.name != name && view.serverIDs[$0.name] == id }?.name
+    }
+
+    /// Why a server cannot become the primary now; nil if it can. A server that lacks transactions can become the primary, because it gets them from
+    /// the cluster first.
+    ///
+    /// - Parameter isNamed: whether a person names it with `failover --force`.
+    func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
+        if let reason = reasonNotToOpen(server, isNamed: isNamed) { return reason }
+        guard let facts = facts[server.name], !isAdopted(server, facts, isNamed: isNamed) else { return nil }
+        guard server.standing == .member || !facts.isOpen else { return Self.notBack }
+        if let channel = facts.channel, !channel.isApplying, !channel.error.isEmpty {
+            return "its replication has stopped: \(channel.error)"
+        }
+        return nil
+    }
+
+    private static let notBack = "it was the primary, and does not replicate again yet"
+
+    /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
+    func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
+        guard server.priority > 0 else { return "its priority is 0" }
+        guard let facts = facts[server.name] else {
+            return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
+        }
+        if let obstacle = facts.obstacles.first { return obstacle.problem }
+        if isAdopted(server, facts, isNamed: isNamed) { return nil }
+        guard lostTransactions(of: server, facts).isEmpty else { return "it has lost transactions that it committed itself" }
+        let surplus = facts.executed.subtracting(view.log)
+        guard surplus.isEmpty || canReturn(server, facts) else {
+            return "it has transactions that the cluster does not have: \(surplus.brief)"
+        }
+        guard server.surplus.isSubset(of: view.log) else {
+            // As the primary, it would use these GTIDs for other transactions.
+            return "the GTIDs of transactions that it has undone are not used yet: \(server.surplus.subtracting(view.log).brief)"
+        }
+        guard server.standing != .held else { return "it waits for a person" }
+        guard view.progress[server.name]?.gap.isEmpty != false else { return "it has skipped transactions" }
+        if let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID,
+            !view.required.subtracting(facts.executed).committed(at: uuid).isEmpty
+        {
+            return "it has the server_id of \(twin), and skips its transactions"
+        }
+        return nil
+    }
+
+    /// Whether a person wants to go on with a server that was promoted by hand. The cluster then pulls the transactions that only it has.
+    private func isAdopted(_ server: RegisteredServer, _ facts: ServerFacts, isNamed: Bool) -> Bool {
+        let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
+        return (isNamed || isTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
+            && server.surplus.isEmpty && view.required.isSubset(of: facts.executed)
+    }
+
+    /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.
+    private func canReturn(_ server: RegisteredServer, _ facts: ServerFacts) -> Bool {
+        (server.standing == .left || server.standing == .fenced) && !facts.isOpen && view.settings.openPrimary == nil
+            && view.required.isSubset(of: facts.executed)
+    }
+
+    /// Transactions that the server committed itself and does not have any more. If they come back from the cluster, MySQL ignores them, because
+    /// they have its own server_id.
+    func lostTransactions(of server: RegisteredServer, _ facts: ServerFacts) -> GTIDSet {
+        view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
+    }
+}
+
+extension ServerFacts {
+    /// The version without its last number. Within a series, servers can replicate from each other.
+    fileprivate var releaseSeries: ServerVersion { ServerVersion(release.major, release.minor, 0) }
+}

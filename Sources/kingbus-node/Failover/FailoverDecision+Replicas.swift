@@ -1,0 +1,129 @@
+import Common
+import MySQLClient
+
+/// The servers beside the primary: former primaries are brought back, and a replica whose rows can differ is held.
+///
+/// Equal GTID sets do not prove equal rows. So the log remembers a server that has left out or added changes until a person has decided, also if the
+/// cause is gone by then.
+extension FailoverDecision {
+    /// The next step for one of these servers; nil if there is nothing to do.
+    func tendOthers() -> Action? {
+        let present = view.settings.primary.flatMap { $0.step == .closed ? nil : $0.server }
+        for server in view.settings.servers where server.name != present && view.running[server.name] == nil {
+            guard let facts = facts[server.name] else { continue }
+            // While there is no primary, hold nothing: this server may have to become the primary again.
+            if let reason = view.evidence[server.name]?.reasonToHold, view.settings.openPrimary != nil {
+                return hold(server, facts, reason)
+            }
+            guard !view.resting.contains(server.name) else { continue }
+            if let action = server.standing == .member ? keep(server, facts) : bringBack(server, facts) { return action }
+        }
+        return nil
+    }
+
+    private func hold(_ server: RegisteredServer, _ facts: ServerFacts, _ reason: String) -> Action {
+        .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason))
+    }
+
+    /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut.
+    private func undone(at server: RegisteredServer, _ facts: ServerFacts) -> GTIDSet {
+        server.standing == .left ? server.surplus.subtracting(facts.executed.subtracting(view.log)) : server.surplus
+    }
+
+    /// Proves that no client can miss these transactions, or holds the server.
+    ///
+    /// - Parameter doubt: see ``SurplusExamination/reasonToKeep(doubt:)``.
+    /// - Returns: nil if it is proved.
+    private func prove(_ surplus: GTIDSet, at server: RegisteredServer, doubt: String?) -> Action? {
+        let own = surplus.committed(at: "\(SurplusUndoing.ownSource)")
+        let unproved = surplus.subtracting(own).subtracting(view.evidence[server.name]?.expendable ?? GTIDSet())
+        return unproved.isEmpty ? nil : .perform(.examine(unproved, doubt: doubt), on: server.name)
+    }
+
+    /// No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
+    private func giveAway(_ gtids: GTIDSet, of server: RegisteredServer) -> Action? {
+        // Without a connection, each attempt would leave a session that waits for its ACK.
+        guard let primary = view.settings.openPrimary, facts[primary.name]?.isReadOnly == false, view.isPulling else { return nil }
+        return .perform(.giveAway(gtids, of: server.name), on: primary.name)
+    }
+
+    // MARK: - Replicas
+
+    private func keep(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
+        if let gap = view.progress[server.name]?.gap, !gap.isEmpty {
+            let copy = Cure(needsCopy: true).hint(at: server.name)
+            return hold(server, facts, "it has skipped transactions, and applied later ones: \(gap.brief). \(copy)")
+        }
+        if server.priority > 0, case let filters = facts.filters, !filters.isEmpty {
+            return hold(server, facts, "it may have left out changes, because \(filters.problems). \(filters.hint(at: server.name))")
+        }
+        // After a restore of the cluster, replicas have transactions of the primary that the log has yet to get again.
+        if let primary = view.settings.openPrimary.flatMap({ self.facts[$0.name] }),
+            case let errant = facts.executed.subtracting(view.log).subtracting(primary.executed), !errant.isEmpty
+        {
+            // FLUSH PRIVILEGES, for example, gets a GTID in spite of super_read_only.
+            return prove(errant, at: server, doubt: "somebody has written to this replica") ?? giveAway(errant, of: server)
+        }
+        let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
+        return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil
+    }
+
+    // MARK: - Former primaries
+
+    private func bringBack(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
+        let undone = undone(at: server, facts)
+        /// The transactions that only this server has, without those that are undone already.
+        let surplus = facts.executed.subtracting(view.log).subtracting(undone)
+        func next(_ standing: RegisteredServer.Standing, reason: String = "") -> Action {
+            .change(.standing(standing, of: server.name, surplus: undone, reason: reason))
+        }
+        func undo(ifProved proof: @autoclosure () -> Action?) -> Action? {
+            // While there is no primary, undo nothing: this server may have to become the primary again.
+            view.settings.openPrimary == nil ? nil : proof() ?? next(.undoing, reason: "\(surplus)")
+        }
+        switch server.standing {
+        case .member, .held: return nil
+        case .left:
+            // From here on, commits that wait at the server may reach its tables.
+            if facts.isOpen { return next(.fenced) }
+            if !surplus.isEmpty {
+                let shutdown = facts.hasToldWithoutACK ? "it was shut down while commits waited, or they have stopped waiting" : nil
+                return undo(ifProved: prove(surplus, at: server, doubt: server.reason.isEmpty ? shutdown : server.reason))
+            }
+            // The surplus was removed from its binary log before the server started.
+            if !undone.isEmpty { return next(.undone) }
+        case .fenced:
+            if facts.isOpen { return .perform(.fence, on: server.name) }
+            if !surplus.isEmpty {
+                let isAccepted = !server.reason.isEmpty
+                return undo(ifProved: isAccepted ? nil : prove(surplus, at: server, doubt: "Kingbus has not seen their commits wait"))
+            }
+        case .undoing:
+            if let done = view.evidence[server.name]?.undone {
+                return .change(.standing(.undone, of: server.name, surplus: undone.union(done)))
+            }
+            // Whatever was written since then is a new surplus, which needs its own proof.
+            return .perform(.undo(server.undoing.map(surplus.intersection) ?? surplus), on: server.name)
+        case .undone: if !surplus.isEmpty { return next(.fenced) }
+        }
+        return replicate(server, facts)
+    }
+
+    /// The next step for a former primary without a surplus.
+    private func replicate(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
+        let unused = server.surplus.subtracting(view.log)
+        guard unused.isEmpty else { return giveAway(unused, of: server) }
+        let lost = lostTransactions(of: server, facts)
+        guard lost.isEmpty || facts.canGetBack && lost.isSubset(of: view.required) else {
+            let copy = Cure(needsCopy: true).hint(at: server.name)
+            return hold(server, facts, "it has lost transactions that it committed itself, and may have later ones: \(lost.brief). \(copy)")
+        }
+        // It would skip the transactions of the other server, and apply later ones.
+        guard twin(of: server.name) == nil || facts.isReplicating else { return nil }
+        // If the cluster has refused the server because of its surplus, its applier still runs, but its receiver does not.
+        guard lost.isEmpty, facts.channel?.isReceiving == true, !facts.isOffline, server.surplus.isSubset(of: facts.executed) else {
+            return .perform(.replicate(gettingBack: lost), on: server.name)
+        }
+        return .change(.standing(.member, of: server.name))
+    }
+}

@@ -1,0 +1,60 @@
+import Common
+import MySQLClient
+
+/// What the state of a registered server means for a failover.
+extension ServerFacts {
+    /// Whether it accepts writes, or could make clients wait for an ACK.
+    var isOpen: Bool { !isReadOnly || waitsForACK }
+
+    /// Whether Kingbus has not opened it for writes since its start. If a person made it read-only after that, its commits still wait for ACKs, and
+    /// this is false.
+    var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
+
+    /// Why commits that it reports to its clients can be lost, if it is the primary.
+    var weaknesses: [String] {
+        var weaknesses: [String] = []
+        if !isReadOnly, !waitsForACK { weaknesses.append("semi-synchronous replication is off, so commits do not wait for the cluster") }
+        weaknesses += wrongSemiSyncSettings.map(\.problem)
+        if hasStoppedWaiting { weaknesses.append("its commits have stopped waiting for the cluster") }
+        if semiSyncReplicas > 1 {
+            weaknesses.append("another semi-synchronous replica is connected, and its confirmation is enough for a commit")
+        }
+        return weaknesses
+    }
+
+    var wrongSemiSyncSettings: [Finding] {
+        findings(for: .primary, .restored).filter { finding in Requirement.semiSyncSettings.contains { $0.name == finding.requirement } }
+    }
+
+    /// What keeps it from being the primary, whatever transactions it has.
+    var obstacles: [Finding] { findings(for: .primary, .obstacle) }
+
+    /// The settings with which it stores the GTIDs of transactions whose changes it leaves out.
+    var filters: [Finding] { obstacles.filter(\.cure.needsCopy) }
+
+    /// How to give it a `server_id` of its own. After a new start, its replication asks for the transactions that it has skipped.
+    var newServerID: Cure {
+        let change = "SET PERSIST server_id = \(unusedServerID)"
+        return Cure(isReplicating ? ["STOP REPLICA", change, "START REPLICA"] : [change])
+    }
+
+    // MARK: - The next start
+
+    /// Whether it is not known to start writable.
+    var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
+
+    /// Whether it is not known to start writable, replicating, or waiting for ACKs. A primary must do none of this before Kingbus has checked it.
+    var startsClosed: Bool {
+        guard let persisted else { return true }
+        return startsReadOnly && persisted["skip_replica_start"] == "ON" && persisted[name(of: Requirement.semiSyncSwitch)] == "OFF"
+    }
+
+    // MARK: - Transactions that it has lost
+
+    /// Temporary values of `server_id` for a server that gets back transactions that it committed itself. Hardly any server has one of these numbers
+    /// permanently.
+    static let borrowedServerIDs: ClosedRange<UInt32> = 0xffff_0000...0xffff_ffff
+
+    /// Whether it can get back the transactions that it has lost. If it had already replicated later ones, the lost ones would overwrite newer rows.
+    var canGetBack: Bool { self["skip_replica_start"] == "ON" && (!isReplicating || Self.borrowedServerIDs.contains(serverID)) }
+}

@@ -1,0 +1,349 @@
+import ClusterAPI
+import Common
+import MySQLClient
+
+/// What is wrong with the registered servers. There is no alert only if each condition of the promise was seen to hold: a server that has not
+/// answered is an alert, too.
+///
+/// The message of an alert about one server begins with its name. A hint has one step in each sentence.
+extension ServerOverview {
+    /// A replica that has applied nothing for this long, in seconds, stands still.
+    private static let stalledSeconds: UInt64 = 10
+    /// A replica whose lag is more than this, in seconds, does not keep up.
+    private static let behindSeconds: UInt64 = 60
+
+    var alerts: [AlertAnswer] {
+        guard let primary = settings.primary else { return readerAlerts }
+        let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
+        return [missingPrimary(primary)].compactMap(\.self) + servers.flatMap(alerts) + [missingSuccessor].compactMap(\.self) + readerAlerts
+    }
+
+    func alerts(about server: RegisteredServer) -> [AlertAnswer] {
+        var alerts = [held(server), login(server)]
+        guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
+        if let alert = other(server, facts) { return [alert] }
+        alerts += isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]
+        alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts)]
+        if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
+            alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
+        }
+        return alerts.compactMap(\.self)
+    }
+
+    /// The last failure of a task for a server, as the end of a message.
+    private func failure(at server: RegisteredServer) -> String {
+        server.name == added ? "" : cluster.failover.problems[server.name].map { "; Kingbus's last attempt: \($0)" } ?? ""
+    }
+
+    // MARK: - The primary
+
+    private func missingPrimary(_ primary: PrimaryStep) -> AlertAnswer? {
+        guard settings.openPrimary == nil else { return nil }
+        let waitsFor = cluster.failover.waitsFor
+        return AlertAnswer(
+            code: "no_primary", message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
+            hint:
+                "If it stays so, the other alerts show why. If another server should be the primary, name it with kingbus-ctl failover --to."
+        )
+    }
+
+    private func gone(_ server: RegisteredServer) -> AlertAnswer {
+        let reason =
+            decision.reasonNotToReplace
+            ?? (decision.candidates(besides: [server.name]).isEmpty ? "no other server can become the primary" : nil)
+        return AlertAnswer(
+            code: "primary_gone",
+            message: "\(server.name) does not answer, and is "
+                + (reason.map { "not replaced as the primary: \($0)" } ?? "being replaced as the primary"),
+            hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover.")
+    }
+
+    /// Why clients cannot commit at the primary.
+    private func writes(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        let name = server.name
+        let lost = view.required.subtracting(facts.executed)
+        if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
+            return AlertAnswer(
+                code: "primary_closed", message: "\(name) has lost transactions: \(lost.brief)\(failure(at: server))",
+                hint: "If it does not get them back by itself, make another server the primary with kingbus-ctl failover --force.")
+        }
+        if facts.isYetToBeOpened || facts.isReadOnly && settings.primary?.step == .leaving {
+            let waitsFor = cluster.failover.waitsFor
+            return AlertAnswer(
+                code: "primary_closed",
+                message:
+                    "\(name) is the primary, and not open for writes\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
+                hint: "")
+        }
+        // A person has done this, so Kingbus does not change it.
+        if facts.isReadOnly || facts.isOffline {
+            let (state, variable) = facts.isReadOnly ? ("read-only", "read_only") : ("in offline mode", "offline_mode")
+            return AlertAnswer(
+                code: "primary_closed", message: "\(name) is the primary, and \(state)",
+                hint: Cure(["SET GLOBAL \(variable) = OFF"]).hint(at: name))
+        }
+        guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
+        let hint =
+            cluster.leader == nil || cluster.upstream.state != .running
+            ? "Commits wait until a majority of the nodes runs, and the leader pulls from it."
+            : facts.isLocked
+                ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
+                : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
+        return AlertAnswer(code: "primary_stuck", message: "\(name) is the primary, and its clients wait: \(reason)", hint: hint)
+    }
+
+    /// Why commits at the primary do not wait for the cluster.
+    private func waiting(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        // Kingbus switches semi-synchronous replication on right after the server was registered.
+        guard server.name != added, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
+        return AlertAnswer(
+            code: "primary_semi_sync",
+            message:
+                "\(server.name) is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
+            hint: facts.semiSyncReplicas > 1
+                ? "Switch rpl_semi_sync_replica_enabled off on all other replicas of it."
+                : "Kingbus corrects this by itself while it pulls from the primary.")
+    }
+
+    /// Why the primary would not be replaced within seconds, although a person expects that.
+    private var missingSuccessor: AlertAnswer? {
+        guard let primary = settings.openPrimary, !view.isPrimarySilent else { return nil }
+        if settings.isAutomatic, !settings.mayChangeAutomatically(at: view.now), let first = settings.automaticChanges.first {
+            let minutes = (first + FailoverSettings.automaticPeriod - view.now + 59) / 60
+            return AlertAnswer(
+                code: "failover_paused",
+                message:
+                    "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so the next one is not replaced automatically",
+                hint: "This ends in \(minutes) min. If the primary fails before, replace it with kingbus-ctl failover.")
+        }
+        let others = settings.servers.filter { $0.name != primary.name }
+        guard settings.isAutomatic || others.contains(where: { $0.priority > 0 }),
+            !decision.candidates(besides: [primary.name]).contains(where: decision.isNear)
+        else { return nil }
+        let reasons = others.map {
+            "\($0.name): \(decision.reasonNotToChoose($0) ?? "it is more than \(FailoverDecision.nearSeconds) s behind")"
+        }
+        return AlertAnswer(
+            code: "no_candidate",
+            message: "no server could take the place of \(primary.name) within seconds: "
+                + (others.isEmpty ? "no other one is registered" : reasons.joined(separator: "; ")),
+            hint: "If no other alert shows what to do, register another replica with kingbus-ctl servers add.")
+    }
+
+    // MARK: - Any server
+
+    private func held(_ server: RegisteredServer) -> AlertAnswer? {
+        guard server.standing == .held else { return nil }
+        let name = server.name
+        let reason = server.reason.hasSuffix(".") ? String(server.reason.dropLast()) : server.reason
+        // A person who lets it rejoin gives these up, whatever it was held for.
+        let surplus = view.facts[name]?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
+        let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
+        return AlertAnswer(
+            code: "server_held", message: "\(name) waits for a person: \(reason)",
+            hint: reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name).")
+    }
+
+    private func login(_ server: RegisteredServer) -> AlertAnswer? {
+        let name = server.name
+        guard name != added, let error = loginFailures[name] else {
+            guard view.facts[name]?.isFull == true else { return nil }
+            return AlertAnswer(code: "server_login", message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
+        }
+        let hint =
+            switch error.code {
+            case .refused(.accessDenied), .refused(.accessDeniedNoPassword):
+                "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE."
+            case .refused(.tooManyConnections): Self.fullHint(name)
+            case .refused(.hostBlocked):
+                Cure(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
+            default: "If this stays, check the account of Kingbus there, and read the server's error log."
+            }
+        return AlertAnswer(code: "server_login", message: "\(name) does not let Kingbus log in: \(error.reason)", hint: hint)
+    }
+
+    private static func fullHint(_ name: String) -> String {
+        "If this stays, end sessions on \(name), first those of administrators: Kingbus needs the connection that MySQL keeps for them."
+    }
+
+    /// The alert about a server that has not answered this node.
+    private func unknown(_ server: RegisteredServer) -> AlertAnswer? {
+        let name = server.name
+        if isPrimary(server), view.isPrimarySilent { return gone(server) }
+        guard loginFailures[name] == nil else { return nil }
+        guard cluster.members(reaching: name).isEmpty else {
+            return AlertAnswer(
+                code: "server_unknown", message: "\(name) has not answered \(cluster.own.name) in the last seconds",
+                hint: "If this stays, check the network between them, and the server's load.")
+        }
+        return AlertAnswer(
+            code: "server_unsuitable", message: "\(name) does not answer",
+            hint: "Start \(name) again. If it is gone for good, remove it with kingbus-ctl servers remove \(name).")
+    }
+
+    /// The alert about a server that Kingbus does not change.
+    private func other(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        guard let reason = server.reasonToLeaveAlone(facts) else { return nil }
+        let name = server.name
+        var steps = isPrimary(server) && !facts.isGroupMember ? ["Run kingbus-ctl failover --force."] : []
+        if !facts.isGroupMember {
+            // With the same server_id it skips what the registered server has committed.
+            let hasSkipped = !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
+            if hasSkipped { steps.append(Cure(needsCopy: true).hint(at: name)) }
+        }
+        steps.append("Run kingbus-ctl servers remove \(name).")
+        if !facts.isGroupMember {
+            steps += [
+                "Run kingbus-ctl attach mysql://root@\(server.address) --run.",
+                "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE.",
+            ]
+        }
+        return AlertAnswer(code: "server_other", message: "\(name) is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "))
+    }
+
+    private func serverID(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        // Only one of the two has to change.
+        guard let twin = decision.twin(of: server.name), !isPrimary(server),
+            twin == settings.openPrimary?.name || twin < server.name || view.facts[twin] == nil
+        else { return nil }
+        return AlertAnswer(
+            code: "server_id", message: "\(server.name) has the server_id of \(twin), so each one skips the other's transactions",
+            hint: facts.newServerID.hint(at: server.name))
+    }
+
+    /// What the table of requirements has found, without advice.
+    private func wrongSettings(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        let role = role(of: server)
+        // Kingbus sets some variables itself while it undoes transactions.
+        guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.Note.find) == nil else { return nil }
+        var findings = facts.findings(for: role, .obstacle).filter { server.standing != .held || !$0.cure.needsCopy }
+        let hasObstacles = !findings.isEmpty
+        findings += facts.findings(for: role, .warning)
+        if server.name != added { findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) } }
+        if !isPrimary(server), server.standing == .member, server.name != added, facts.waitsForACK, facts.isReplicating {
+            let name = facts.name(of: Requirement.semiSyncSwitch)
+            findings.append(Finding(name, "it waits for ACKs before it applies a transaction", Cure(["SET PERSIST \(name) = OFF"])))
+        }
+        let lowerCase = "lower_case_table_names"
+        if let own = facts[lowerCase], let wanted = settings.openPrimary.flatMap({ view.facts[$0.name]?[lowerCase] }), own != wanted {
+            findings.append(
+                Finding(lowerCase, is: own, Cure(remark: "Set the server up again with \(lowerCase)=\(wanted), as the primary has it.")))
+        }
+        guard !findings.isEmpty else { return nil }
+        let hint = findings.hint(at: server.name)
+        guard hasObstacles, !isPrimary(server) else {
+            return AlertAnswer(
+                code: "server_settings", message: "\(server.name) has settings that put commits at risk: \(findings.problems)", hint: hint)
+        }
+        return AlertAnswer(
+            code: "server_unsuitable", message: "\(server.name) cannot become the primary: \(findings.problems)",
+            hint: hint + " If it is not meant to, give it the priority 0 with kingbus-ctl servers add.")
+    }
+
+    /// The primary needs these settings, too, for the time after a failover.
+    private func channel(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        guard facts.channel == nil, settings.servers.count > 1, isPrimary(server) || facts.isReadOnly else { return nil }
+        return AlertAnswer(
+            code: "server_replication", message: "\(server.name) has no settings for replication from the cluster",
+            hint: Self.attach(server))
+    }
+
+    private static func attach(_ server: RegisteredServer) -> String { "Run kingbus-ctl attach mysql://root@\(server.address) --run." }
+
+    // MARK: - Replicas and former primaries
+
+    private func writable(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        guard !facts.isReadOnly, server.name != added || !facts.isReplicating, [.member, .held].contains(server.standing) else {
+            return nil
+        }
+        let name = server.name
+        let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
+        return AlertAnswer(
+            code: "server_writable", message: "\(name) accepts writes, and is not the primary",
+            hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl failover --to \(name) --force. " : "")
+                + Cure(["SET GLOBAL super_read_only = ON"]).hint(at: name))
+    }
+
+    private func replication(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        let name = server.name
+        // This node's log may be some milliseconds behind the one from which the server replicates.
+        let errant = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
+        guard errant.isEmpty else {
+            return AlertAnswer(
+                code: "server_unsuitable",
+                message: "\(name) has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
+                hint: "Kingbus looks at them while there is a primary.")
+        }
+        guard let channel = facts.channel else { return nil }
+        if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
+            return AlertAnswer(
+                code: "server_replication", message: "\(name) replicates from \(channel.source), and not from the cluster",
+                hint: Self.attach(server))
+        }
+        guard channel.isConnected, channel.isApplying else {
+            let hint =
+                !channel.applierError.isEmpty
+                ? Cure(needsCopy: true).hint(at: name) + " Or correct the cause there, and start its replication."
+                : !channel.isReceiving || !channel.isApplying
+                    ? Cure(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
+                    : channel.receiverErrorCode == .accessDenied ? Self.attach(server) : "If this stays, check that it reaches the nodes."
+            let what = channel.isApplying ? "receive" : "apply"
+            return AlertAnswer(
+                code: "server_replication",
+                message: "\(name) does not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint)
+        }
+        guard let progress = view.progress[name], channel.delaySeconds == 0, let lag = progress.lagSeconds(of: facts, behind: view.required)
+        else {
+            return nil
+        }
+        guard progress.stalledSeconds >= Self.stalledSeconds || lag > Self.behindSeconds else { return nil }
+        let isIdle = channel.lagSeconds == 0 && facts.owned.isEmpty && decision.twin(of: name) == nil
+        return AlertAnswer(
+            code: "server_behind",
+            message: "\(name) is \(lag) s behind"
+                + (progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""),
+            hint: isIdle
+                ? Cure(["STOP REPLICA", "START REPLICA"]).hint(at: name)
+                : "If this stays, look there for a lock, a large transaction or a slow disk.")
+    }
+
+    private func returning(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+        guard server.standing != .held else { return nil }
+        let failure = failure(at: server)
+        // Advice has become necessary.
+        let privileges = failure.contains("denied") ? facts.findings(for: .primary, .advice).filter(\.cure.isForPrimary) : []
+        let hint =
+            facts.channel?.applierError.isEmpty == false
+            ? Cure(needsCopy: true).hint(at: server.name)
+            : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
+        return AlertAnswer(
+            code: "server_returning", message: "\(server.name) was the primary, and does not replicate again yet\(failure)", hint: hint)
+    }
+
+    // MARK: - Replicas that are not registered
+
+    /// The readers of all nodes that have the `server_id` of the upstream or of a registered server.
+    ///
+    /// MySQL stops a replica whose source has its number. With Kingbus in between, the replica drops these transactions without an error.
+    private var readerAlerts: [AlertAnswer] {
+        var owners = settings.servers.compactMap { server in
+            view.serverIDs[server.name].map { (name: server.name, serverID: $0, serverUUID: server.serverUUID) }
+        }
+        if settings.servers.isEmpty, let id = cluster.upstream.serverID, let uuid = cluster.upstream.serverUUID {
+            owners = [("the upstream", id, uuid)]
+        }
+        return cluster.replicas.compactMap { reader in
+            // A reader without a server_uuid is not a MySQL server.
+            guard let uuid = reader.serverUUID, !settings.servers.contains(where: { $0.serverUUID == uuid }),
+                let owner = owners.first(where: { $0.serverID == reader.serverID && $0.serverUUID != uuid })
+            else { return nil }
+            return AlertAnswer(
+                code: "replica_server_id",
+                message:
+                    "the replica at \(reader.address) has the server_id \(owner.serverID) of \(owner.name), and skips its transactions",
+                hint:
+                    "Give the replica another server_id, and start its replication again. If it has applied later transactions, it needs a new copy of the data."
+            )
+        }
+    }
+}

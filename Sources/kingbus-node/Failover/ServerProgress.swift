@@ -1,0 +1,72 @@
+import Common
+import MySQLClient
+import NIOCore
+
+/// What a series of answers shows about a server and a single one cannot: whether it catches up, and whether its commits end. It is a value
+/// without a clock.
+///
+/// `Seconds_Behind_Source` does not show this. It is 0 while a replica gets nothing, or drops what it gets.
+struct ServerProgress: Hashable, Sendable {
+    /// The time for which something must last before it counts, in seconds.
+    static let stuckSeconds: UInt64 = 5
+
+    /// For how long it has lacked a transaction of the log, in seconds. Its lag is at least that.
+    private(set) var behindSeconds: UInt64 = 0
+    /// For how long it has applied none of the transactions that it lacked first, in seconds.
+    private(set) var stalledSeconds: UInt64 = 0
+    /// Transactions that it has left out, although it has applied later ones. If it got them now, they would overwrite newer rows.
+    private(set) var gap = GTIDSet()
+    /// For how long a commit has been under way, in seconds.
+    private(set) var commitSeconds: UInt64 = 0
+    /// For how long a global read lock has been held, in seconds.
+    private(set) var lockSeconds: UInt64 = 0
+
+    /// What the log had when the server was last seen to have everything that it had before.
+    private var goal = GTIDSet()
+    private var goalSetAt = NIODeadline.uptimeNanoseconds(0)
+    private var missingCount: UInt64 = 0
+    private var advancedAt = NIODeadline.uptimeNanoseconds(0)
+    /// The transactions that were under way in all answers since ``ownedSince``.
+    private var owned = GTIDSet()
+    private var ownedSince = NIODeadline.uptimeNanoseconds(0)
+    private var lockedSince: NIODeadline?
+
+    /// Takes in the next answer.
+    ///
+    /// - Parameter required: the transactions that every server must get.
+    mutating func take(_ facts: ServerFacts, required: GTIDSet, at now: NIODeadline) {
+        func seconds(since time: NIODeadline) -> UInt64 { UInt64(max(0, (now - time).nanoseconds) / 1_000_000_000) }
+        // In the meantime, a person may have accepted the loss of some transactions.
+        var missing = goal.intersection(required).subtracting(facts.executed)
+        if missing.isEmpty {
+            (goal, goalSetAt, advancedAt) = (required, now, now)
+            missing = required.subtracting(facts.executed)
+        }
+        if missing.count != missingCount { (missingCount, advancedAt) = (missing.count, now) }
+        (behindSeconds, stalledSeconds) = (seconds(since: goalSetAt), seconds(since: advancedAt))
+        // Parallel appliers leave a gap for as long as one of them works on a transaction.
+        let isIdle = facts.channel?.lagSeconds.map { $0 <= 1 } == true && facts.owned.intersection(missing).isEmpty
+        // The log gets a replica's own GTIDs after the replica has them.
+        let hasLater = !facts.executed.intersection(required).isSubset(of: goal.union(required.committed(at: facts.serverUUID)))
+        gap = stalledSeconds >= Self.stuckSeconds && isIdle && hasLater ? missing : gap.intersection(missing)
+
+        owned = owned.intersection(facts.owned)
+        if owned.isEmpty { (owned, ownedSince) = (facts.owned, now) }
+        commitSeconds = seconds(since: ownedSince)
+        lockedSince = facts.isLocked ? lockedSince ?? now : nil
+        lockSeconds = lockedSince.map(seconds) ?? 0
+    }
+
+    /// How old the server's data is, in seconds; nil if that is not known.
+    ///
+    /// - Parameter log: every committed transaction.
+    func lagSeconds(of facts: ServerFacts, behind log: GTIDSet) -> UInt64? {
+        log.isSubset(of: facts.executed) ? 0 : facts.channel?.lagSeconds.map { max($0, behindSeconds) }
+    }
+
+    /// Why the commits of clients do not end there, as a clause; nil if they do.
+    var reasonForWaiting: String? {
+        if commitSeconds >= Self.stuckSeconds { return "a commit has not ended for \(commitSeconds) s" }
+        return lockSeconds >= Self.stuckSeconds ? "a global read lock has been held for \(lockSeconds) s" : nil
+    }
+}

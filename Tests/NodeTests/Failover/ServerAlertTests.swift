@@ -1,0 +1,190 @@
+import ClusterAPI
+import Common
+import MySQLClient
+import NIOCore
+import Testing
+
+@testable import kingbus_node
+
+/// The cluster is healthy only if each condition of the promise was seen to hold.
+@Suite struct ServerAlertTests {
+    struct Case: Sendable, CustomTestStringConvertible {
+        var title: String
+        var change: @Sendable (inout ClusterSettings) -> Void = { _ in }
+        var seen: @Sendable (inout FailoverDecision.View) -> Void = { _ in }
+        var silent: [String] = []
+        /// The codes, and a part of the first alert's message and hint.
+        var alerts: [String]
+        var text = ""
+
+        var testDescription: String { title }
+    }
+
+    private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { ($0.facts["db1"], $0.isPrimarySilent) = (nil, true) }
+    private static let automatic: @Sendable (inout ClusterSettings) -> Void = { $0.failover.isAutomatic = true }
+
+    /// Lets a server give the same answer for some seconds.
+    private static func last(_ name: String, _ seconds: Int64, _ view: inout FailoverDecision.View, _ change: (inout ServerFacts) -> Void) {
+        change(&view.facts[name]!)
+        for second in [0, seconds] {
+            view.progress[name, default: .init()].take(
+                view.facts[name]!, required: view.required, at: .uptimeNanoseconds(0) + .seconds(second))
+        }
+    }
+
+    private static let primaries: [Case] = [
+        Case(title: "all is well", alerts: []),
+        Case(
+            title: "nobody has allowed a failover", seen: lost, silent: ["db1"], alerts: ["primary_gone"], text: "automatic failover is off"
+        ),
+        Case(
+            title: "the primary is gone, and may have reported commits that the cluster lacks", change: automatic,
+            seen: { view in
+                lost(&view)
+                view.doubt = "another replica is connected"
+            }, silent: ["db1"], alerts: ["primary_gone"], text: "can be lost (another replica is connected)"),
+        Case(
+            title: "the primary is about to be replaced", change: automatic, seen: lost, silent: ["db1"], alerts: ["primary_gone"],
+            text: "being replaced"),
+        Case(
+            title: "all are gone", change: automatic, seen: { ($0.facts, $0.isPrimarySilent) = ([:], true) }, silent: ServerSamples.names,
+            alerts: ["primary_gone", "server_unsuitable", "server_unsuitable"], text: "no other server can become the primary"),
+        Case(
+            title: "there is no primary", change: { _ = $0.closePrimary(of: 1, because: .request, at: 1) },
+            alerts: ["no_primary", "server_returning"], text: "there is no primary"),
+        Case(title: "semi-sync is off", seen: { $0.facts["db1"]!.waitsForACK = false }, alerts: ["primary_semi_sync"], text: "can be lost"),
+        Case(
+            title: "another replica acknowledges", seen: { $0.facts["db1"]!.semiSyncReplicas = 2 }, alerts: ["primary_semi_sync"],
+            text: "another"),
+        Case(
+            title: "semi-sync has timed out", seen: { $0.facts["db1"]!.hasStoppedWaiting = true }, alerts: ["primary_semi_sync"],
+            text: "stopped"),
+        Case(
+            title: "the old plugin has a short timeout",
+            seen: { $0.facts["db1"]!.variables = ["rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_master_timeout": "1000"] },
+            alerts: ["primary_semi_sync"], text: "rpl_semi_sync_master_timeout is 1000"),
+        Case(
+            title: "the primary is offline", seen: { $0.facts["db1"]!.isOffline = true }, alerts: ["primary_closed"],
+            text: "offline_mode = OFF"),
+        Case(title: "a commit takes a moment", seen: { last("db1", 4, &$0) { $0.owned = ServerSamples.set("db1:11") } }, alerts: []),
+        Case(
+            title: "a commit does not end", seen: { last("db1", 5, &$0) { $0.owned = ServerSamples.set("db1:11") } },
+            alerts: ["primary_stuck"],
+            text: "has not ended for 5 s"),
+        Case(
+            title: "a backup locks the primary", seen: { last("db1", 5, &$0) { $0.isLocked = true } }, alerts: ["primary_stuck"],
+            text: "read lock"),
+        Case(title: "the primary is full", seen: { $0.facts["db1"]!.isFull = true }, alerts: ["server_login"], text: "no free connection"),
+        Case(
+            title: "the primary logs only some databases", seen: { $0.facts["db1"]!.binlogFilters = ["binlog_ignore_db": "a"] },
+            alerts: ["server_settings"], text: "Remove binlog_ignore_db from the my.cnf of db1"),
+        Case(
+            title: "three primaries were replaced",
+            change: { settings in
+                automatic(&settings)
+                for epoch: UInt64 in 1...3 {
+                    _ = settings.closePrimary(of: epoch, because: .silence, at: 9000)
+                    _ = settings.choosePrimary("db1", of: epoch + 1, at: 9000)
+                    _ = settings.openPrimary("db1", of: epoch + 1, at: 9000)
+                }
+            }, alerts: ["failover_paused"], text: "44 min"),
+    ]
+
+    private static let replicas: [Case] = [
+        Case(
+            title: "a server has not answered yet", seen: { $0.facts["db3"] = nil }, alerts: ["server_unknown"],
+            text: "db3 has not answered n1"),
+        Case(
+            title: "a replica is delayed", seen: { $0.facts["db2"]!.channels[0].delaySeconds = 60 }, alerts: ["server_unsuitable"],
+            text: "SOURCE_DELAY = 0"),
+        Case(
+            title: "a delayed replica is never to be the primary",
+            change: { settings in
+                var server = settings.failover["db3"]!
+                server.priority = 0
+                settings.register(server, at: 1)
+            }, seen: { $0.facts["db3"]!.channels[0].delaySeconds = 60 }, alerts: []),
+        Case(
+            title: "an applier is stopped", seen: { $0.facts["db2"]!.channels[0].isApplying = false }, alerts: ["server_replication"],
+            text: "Run on db2: START REPLICA."),
+        Case(
+            title: "a replica is writable", seen: { $0.facts["db2"]!.isReadOnly = false }, alerts: ["server_writable"],
+            text: "super_read_only = ON"),
+        Case(
+            title: "two have one server_id", seen: { $0.serverIDs = ["db1": 1, "db2": 2, "db3": 2] }, alerts: ["server_id"],
+            text: "Run on db3"),
+        Case(
+            title: "a server was restored from another one's backup", seen: { $0.facts["db3"]!.serverUUID = "other" },
+            alerts: ["server_other"],
+            text: "servers remove db3"),
+        Case(
+            title: "a replica gets nothing, and reports no lag",
+            seen: { last("db2", 10, &$0) { $0.executed = ServerSamples.set("db1:1-9") } },
+            alerts: ["server_behind"], text: "db2 is 10 s behind"),
+        Case(
+            title: "all replicas are far behind",
+            seen: { view in
+                for name in ["db2", "db3"] { last(name, 0, &view) { ($0.executed, $0.channels[0].lagSeconds) = (GTIDSet(), 20) } }
+            }, alerts: ["no_candidate"], text: "db2: it is more than 10 s behind"),
+        Case(
+            title: "a former primary is not back", change: ServerSamples.replace, seen: ServerSamples.replaced,
+            alerts: ["server_returning"], text: "db1"),
+        Case(
+            title: "a former primary waits for a person",
+            change: { settings in
+                ServerSamples.replace(&settings)
+                _ = settings.setStanding(.held, of: "db1", reason: "it has lost rows")
+            }, seen: ServerSamples.replaced, alerts: ["server_held"], text: "it has lost rows"),
+    ]
+
+    @Test(arguments: primaries + replicas)
+    func `an alert names the cause and what to do`(given: Case) {
+        let alerts = ServerSamples.overview(given.change, seen: given.seen, reported: { $0.silent = given.silent }).alerts
+        #expect(alerts.map(\.code) == given.alerts)
+        #expect(alerts.first.map { "\($0.message). \($0.hint)".contains(given.text) } ?? true, "\(alerts)")
+    }
+
+    @Test func `a password that no longer works is reported while the old connection still answers`() {
+        var overview = ServerSamples.overview()
+        overview.loginFailures["db2"] = ClientError(.refused(.accessDenied), at: "db2:3306", "Access denied")
+        #expect(overview.alerts.map(\.hint) == ["Run kingbus-ctl servers add db2 mysql://k@db2:3306 --password-file FILE."])
+    }
+
+    @Test func `advice is listed at its server, and is no alert`() {
+        let overview = ServerSamples.overview(seen: { $0.facts["db2"]!.variables["performance_schema"] = "OFF" })
+        #expect(
+            overview.alerts.isEmpty && overview.answer.servers[1].problems.first?.hasPrefix("advice: performance_schema is OFF") == true)
+    }
+
+    @Test func `a replica that is not registered must not have the server_id of the primary`() {
+        var overview = ServerSamples.overview(seen: { $0.serverIDs = ["db1": 1] })
+        func codes(serverUUID: String?) -> [String] {
+            overview.cluster.own.replicas = [
+                ReplicaStatus(
+                    id: 1, node: "n1", user: "repl", address: "db9:1", serverID: 1, serverUUID: serverUUID, state: .waiting, sentGTID: nil,
+                    acknowledgedGTID: nil, lagTransactions: 0, lagSeconds: 0, since: "")
+            ]
+            return overview.alerts.map(\.code)
+        }
+        #expect(codes(serverUUID: "other") == ["replica_server_id"])
+        #expect(codes(serverUUID: nil).isEmpty && codes(serverUUID: ServerSamples.uuid("db1")).isEmpty)
+    }
+
+    @Test func `a leader that has never reached the primary takes its doubt from the others`() {
+        func doubt(_ seen: FailoverReport.Primary?) -> String? {
+            var other = ClusterFixture.report("n2")
+            other.failover = FailoverReport(primary: seen)
+            return ClusterFixture.view(own: ClusterFixture.report("n1", role: .leader), leader: "n1", heard: [(other, .zero)]).doubt(
+                about: "db1", log: ServerSamples.set("db1:1-10"))
+        }
+        #expect(doubt(nil) != nil)
+        // The other node's log was behind when it died.
+        for (set, isDoubted) in [("db1:10", false), ("db1:11", true)] {
+            let found = doubt(.init(name: "db1", ageSeconds: 4, doubt: nil, unstored: "\(ServerSamples.set(set))", isWritable: false))
+            #expect((found != nil) == isDoubted)
+        }
+        for reason in [nil, "it is off"] {
+            #expect(doubt(.init(name: "db1", ageSeconds: 4, doubt: reason, unstored: "", isWritable: false)) == reason)
+        }
+    }
+}
