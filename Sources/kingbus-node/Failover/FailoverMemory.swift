@@ -34,7 +34,11 @@ struct FailoverMemory: Sendable {
     /// - Parameter answers: the answers from which the view's facts come. An answer does not count if the server was asked before its last change.
     mutating func complete(_ view: inout FailoverDecision.View, with answers: [String: ServerWatch.Answer], at now: NIODeadline) {
         guard let step = view.settings.primary else { return }
-        if epoch != step.epoch { (epoch, failed, goals) = (step.epoch, [], [:]) }
+        if epoch != step.epoch {
+            (epoch, failed, goals) = (step.epoch, [], [:])
+            // It may have crashed since its last answer. If it counted as fenced, its binary log could neither be cut nor serve as a proof.
+            changedAt[step.former] = now
+        }
         if self.step != step {
             // A person may want a candidate again that has failed.
             if step.target != self.step?.target { failed.remove(step.target) }

@@ -24,6 +24,19 @@ import Testing
         #expect(goal("db2:1-40") == ServerSamples.set("db2:1-40"))
     }
 
+    @Test func `an answer that a primary gave before it was closed does not count`() {
+        var memory = FailoverMemory()
+        func answering(_ overview: ServerOverview, second: Int64) -> [String] {
+            var view = overview.view
+            let answers = view.facts.mapValues { ServerWatch.Answer(facts: $0, askedAt: Self.start + .seconds(1)) }
+            memory.complete(&view, with: answers, at: Self.start + .seconds(second))
+            return view.facts.keys.sorted()
+        }
+        _ = answering(ServerSamples.overview(), second: 0)
+        #expect(answering(ServerSamples.overview(), second: 2) == ["db1", "db2", "db3"])
+        #expect(answering(ServerSamples.overview({ _ = $0.closePrimary(of: 1, because: .request, at: 1) }), second: 3) == ["db2", "db3"])
+    }
+
     @Test func `after another change of the primary a former one must have more`() {
         var memory = FailoverMemory()
         var view = FailoverDecision.View(settings: ServerSamples.settings().failover, log: GTIDSet(), required: GTIDSet())
