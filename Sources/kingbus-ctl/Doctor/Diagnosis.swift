@@ -72,7 +72,8 @@ extension Diagnosis.Finding {
         default: break
         }
         // A person must decide about a change of replication. And at a replica, a GRANT would be a transaction that no other server has.
-        let isForPerson = role == .primary && (cure.statements.contains("STOP REPLICA") || cure.isForPrimary && facts.isReplicating)
+        let isForPerson =
+            role == .primary && (cure.statements.contains { $0.hasPrefix("STOP REPLICA") } || cure.isForPrimary && facts.isReplicating)
         let statements = isForPerson ? [] : cure.statements
         if !isForPerson { cure.statements = [] }
         let hint = cure.hint(at: nil)
