@@ -118,7 +118,7 @@ enum SampleStatus {
                 MEMBER  ROLE    REACHABLE  MATCH  APPLIED  PEER            MYSQL           ADMIN           FREE     VERSION
                 n1      leader  yes        42     42       127.0.0.1:7707  127.0.0.1:3307  127.0.0.1:8707  1.0 GiB  0.2.0
 
-                REPLICA  NODE  USER  ADDRESS         SERVER ID  STATE      SENT                                     LAG
+                REPLICA  NODE  USER  ADDRESS         SERVER ID  STATE      SENT                                     UNSENT
                 7        n1    repl  127.0.0.1:5555  2          streaming  3e11fa47-71ca-11e1-9e33-c80aa9429562:23  0 transactions, 0 s
 
                 healthy

@@ -24,7 +24,7 @@ struct FailoverCommand: AsyncParsableCommand {
                 about half a second. If that is not done within 5 seconds, the change is given up and the primary accepts writes again.
 
                 With --force, Kingbus stops using the primary at once. Use this if it answers but does not work, for example because its disk hangs. \
-                Transactions that the cluster does not have yet are undone there later. The server has not reported them to clients as done.
+                Transactions that the cluster does not have yet are undone there later, if the server has not reported them to clients as done.
 
                 The command waits until the new primary accepts writes. If the named server is the primary already, nothing is changed.
 
@@ -197,7 +197,7 @@ struct FailoverProgress {
         if primary.epoch <= epoch, primary.step == .open {
             guard hasBegun || now - beganAt > Self.patience else { return .waiting(for: reason) }
             let problems = answer.servers.first { $0.name == primary.server }?.problems ?? []
-            return .givenUp(because: ([reason] + problems).joined(separator: "; "))
+            return .givenUp(because: ([reason] + problems.filter { !$0.hasPrefix("advice: ") }).joined(separator: "; "))
         }
         hasBegun = true
         if let waitsFor = answer.waitsFor { reason = "it waited for \(waitsFor)" }

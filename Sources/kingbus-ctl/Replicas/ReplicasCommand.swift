@@ -30,7 +30,7 @@ struct ReplicasCommand: RepeatedCommand {
 enum ReplicaTable {
     /// - Parameter hasTimes: whether to show since when they read.
     static func text(_ replicas: [ReplicaStatus], hasTimes: Bool = false) -> String {
-        var table = Table(["REPLICA", "NODE", "USER", "ADDRESS", "SERVER ID", "STATE", "SENT", "LAG"] + (hasTimes ? ["SINCE"] : []))
+        var table = Table(["REPLICA", "NODE", "USER", "ADDRESS", "SERVER ID", "STATE", "SENT", "UNSENT"] + (hasTimes ? ["SINCE"] : []))
         for replica in replicas {
             table.add(
                 [

@@ -79,7 +79,7 @@ struct TopText {
 
     private var replicas: [String] {
         guard !view.status.replicas.isEmpty else { return ["no replica is connected"] }
-        var table = Table(["REPLICA", "NODE", "USER", "ADDRESS", "STATE", "LAG", "RATE"])
+        var table = Table(["REPLICA", "NODE", "USER", "ADDRESS", "STATE", "UNSENT", "RATE"])
         for replica in view.status.replicas {
             table.add([
                 "\(replica.id)", replica.node, replica.user, replica.address, "\(replica.state)", ReplicaTable.lag(of: replica),
