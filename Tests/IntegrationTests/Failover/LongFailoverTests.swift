@@ -223,15 +223,16 @@ extension IntegrationTests {
 
         // MARK: - The promise
 
-        @Test("settings and replicas that break the promise to clients are reported")
+        @Test("settings and replicas that break the promise to clients are restored or reported")
         func brokenPromise() async throws {
             let servers = try await FailoverServers.start()
             let primary = servers["db1"]
             let leader = try await servers.cluster.waitForLeader()
             // MySQL changes this value to 0, and then no commit waits for its ACK.
             try await primary.execute("SET GLOBAL rpl_semi_sync_source_timeout = -1")
-            try await leader.waitToReport("the timeout") { $0.alerts.contains { $0.code == "upstream_semi_sync" } }
-            try await primary.execute("SET GLOBAL rpl_semi_sync_source_timeout = 4294967295")
+            try await eventually("the timeout to be restored") {
+                try await primary.value("SELECT @@rpl_semi_sync_source_timeout") == "4294967295"
+            }
             try await leader.waitToReport("no alert") { $0.alerts.isEmpty }
 
             let other = try await MySQLServer.start(
