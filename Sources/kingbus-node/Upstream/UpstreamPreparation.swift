@@ -64,13 +64,15 @@ struct UpstreamPreparation {
     }
 
     private enum Step: Int {
-        case facts, sources, variables, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register, done
+        case facts, rowLimit, sources, variables, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register, done
     }
 
     let purpose: Purpose
     private let ours: Ours
     private var step: Step
     private var wasStandby = false
+    /// Whether `sql_select_limit` would cut answers. Without all variables, the dump would not ask to send ACKs, and commits would wait forever.
+    private var hasRowLimit = false
     private(set) var facts = Facts()
     /// The GTID set of the dump request; known when there are no more questions.
     private(set) var dumpSet = GTIDSet()
@@ -95,7 +97,8 @@ struct UpstreamPreparation {
         case .facts:
             .sql(
                 "SELECT @@GLOBAL.version, @@GLOBAL.server_id, @@GLOBAL.server_uuid, @@GLOBAL.gtid_mode, @@GLOBAL.log_bin, "
-                    + "@@GLOBAL.binlog_checksum, @@GLOBAL.gtid_purged")
+                    + "@@GLOBAL.binlog_checksum, @@GLOBAL.gtid_purged, @@sql_select_limit LIMIT 1")
+        case .rowLimit: .sql("SET SESSION sql_select_limit = \(UInt64.max)")
         // REPLICATION CLIENT allows this. The tables of performance_schema need another privilege.
         case .sources: .sql(ReplicationWords(of: ServerVersion(parsing: facts.version)).showStatus)
         case .variables:
@@ -163,6 +166,7 @@ struct UpstreamPreparation {
     }
 
     private func isUnneeded(_ step: Step) -> Bool {
+        if step == .rowLimit { return !hasRowLimit }
         if step == .waits { return purpose != .look || facts.semiSync?.isEnabled != true }
         return switch purpose {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
@@ -207,7 +211,7 @@ struct UpstreamPreparation {
             let executed = try set(result?.text(row: 0, column: 0) ?? "", of: "gtid_executed")
             facts.executed = executed
             try judge(executed)
-        case .heartbeat, .checksum, .uuid, .semiSync, .register, .done: break
+        case .rowLimit, .heartbeat, .checksum, .uuid, .semiSync, .register, .done: break
         }
         advance()
     }
@@ -248,9 +252,10 @@ struct UpstreamPreparation {
     }
 
     private mutating func receiveFacts(_ result: ResultSet?) throws(UpstreamFailure) {
-        guard let result, result.rows.count == 1, result.columns.count == 7 else {
+        guard let result, result.rows.count == 1, result.columns.count >= 7 else {
             throw .retry("query_failed", "the upstream's answer to the first question has no row")
         }
+        hasRowLimit = result.columns.count > 7 && result.text(row: 0, column: 7).flatMap { UInt64($0) } ?? .max < UInt32.max
         facts.version = result.text(row: 0, column: 0) ?? ""
         facts.serverID = UInt32(result.text(row: 0, column: 1) ?? "") ?? 0
         facts.serverUUID = result.text(row: 0, column: 2) ?? ""

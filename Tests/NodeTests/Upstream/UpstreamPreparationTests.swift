@@ -25,6 +25,17 @@ import Testing
         row(["8.4.3", serverID, Self.uuid, mode, logBin, checksum, purged])
     }
 
+    @Test(arguments: [("1", true), ("18446744073709551615", false)])
+    func `a limit for the rows of answers is lifted before the variables are read`(limit: String, isLifted: Bool) throws {
+        var preparation = UpstreamPreparation(ours())
+        try preparation.receive(row(["8.4.3", "1", Self.uuid, "ON", "1", "CRC32", "", limit]))
+        guard case .query(let bytes)? = preparation.nextRequest() else {
+            Issue.record("no question follows")
+            return
+        }
+        #expect(String(decoding: bytes, as: UTF8.self).hasPrefix("SET SESSION sql_select_limit") == isLifted)
+    }
+
     /// A replica's answer about its only channel.
     private func source(_ uuid: String, state: String) -> ResultSet {
         ResultSet(columns: [.text("Replica_IO_Running"), .text("Source_UUID")], rows: [[Array(state.utf8), Array(uuid.utf8)]])
