@@ -52,7 +52,7 @@ extension IntegrationTests.LongFailover {
                 CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO audit VALUES (0)
                 """)
         try await servers.leaveSurplus(["UPDATE safe.t SET n = 1"])
-        try await servers.waitToHold("db1", because: "Run GRANT REPLICATION_APPLIER ON *.* TO `kingbus`@`%` on the primary")
+        try await servers.waitToHold("db1", because: "Run on the primary: GRANT REPLICATION_APPLIER ON *.* TO `kingbus`@`%`")
         let problems = try await servers.report()["db1"]?.problems ?? []
         let statements = problems.compactMap { $0.firstMatch(of: /On db1, run: (.*?)\. Then/)?.1 }
         let advice = try #require(statements.first)

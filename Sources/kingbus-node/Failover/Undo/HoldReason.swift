@@ -7,8 +7,8 @@ struct HoldReason {
     /// The name of the server.
     let server: String
 
-    private var rejoin: String { "run kingbus-ctl servers rejoin \(server)" }
-    private var copy: String { "Give it a new copy of another server's data, and then \(rejoin)" }
+    private var rejoin: String { "Run kingbus-ctl servers rejoin \(server)" }
+    private var copy: String { "Give it a new copy of another server's data. \(rejoin)" }
 
     func refused(_ refusal: RewindRefusal, savedAt place: String) -> ServerTaskError {
         switch refusal.kind {
@@ -22,8 +22,8 @@ struct HoldReason {
             // The server does not replicate. A GRANT in its own binlog would be one more transaction that cannot be undone.
             hold(
                 "its user lacks a privilege", place,
-                "Run \(refusal.reason) on the primary. On \(server), run: SET GLOBAL super_read_only = OFF; SET SESSION sql_log_bin = OFF; "
-                    + "\(refusal.reason); SET GLOBAL super_read_only = ON. Then \(rejoin)")
+                "Run on the primary: \(refusal.reason). Run on \(server): SET GLOBAL super_read_only = OFF; SET SESSION sql_log_bin = OFF; "
+                    + "\(refusal.reason); SET GLOBAL super_read_only = ON. \(rejoin)")
         }
     }
 
@@ -32,14 +32,14 @@ struct HoldReason {
 
     /// A person may be able to remove the cause.
     func failed(_ cause: String, savedAt place: String?) -> ServerTaskError {
-        hold(cause, place, "Remove the cause, and \(rejoin). If that is not possible: \(copy)")
+        hold(cause, place, "\(copy). If you can remove the cause instead, no copy is needed")
     }
 
     /// Commits do not wait for an ACK during the undoing. So their clients were told that they are done.
     func wasWritten(_ gtids: String, savedAt place: String) -> ServerTaskError {
         ServerTaskError(
             reason: "somebody wrote to it after its undoing had begun, and these commits were reported as done: \(gtids). They are saved "
-                + "\(place). Repeat on the primary what is needed. To undo them, \(rejoin)", needsPerson: true)
+                + "\(place). Repeat on the primary what is needed. \(rejoin)", needsPerson: true)
     }
 
     private func hold(_ cause: String, _ place: String?, _ advice: String) -> ServerTaskError {
