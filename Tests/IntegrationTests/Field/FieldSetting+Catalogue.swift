@@ -68,7 +68,8 @@ extension FieldSetting {
         statement("RESET PERSIST"), global("super_read_only", "ON", at: .primary), global("transaction_read_only", "ON"),
         global("sql_select_limit", "1"), variable("max_user_connections", "6"), variable("log_error_suppression_list", "MY-011145"),
         statement("REVOKE CONNECTION_ADMIN ON *.* FROM kingbus", at: .primary),
-        FieldSetting(name: "LOCK TABLES READ", action: .lock("LOCK TABLES shop.orders READ")),
+        // At the primary, an application's lock on one table is no fault that Kingbus could see.
+        FieldSetting(name: "LOCK TABLES READ", place: .replica, action: .lock("LOCK TABLES shop.orders READ")),
     ]
 
     /// Settings that should make no difference to Kingbus.
@@ -78,7 +79,8 @@ extension FieldSetting {
         variable("sql_mode", "ANSI"), variable("sql_mode", "NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH"),
         variable("sql_mode", "TRADITIONAL,HIGH_NOT_PRECEDENCE"), variable("max_execution_time", "500"), variable("wait_timeout", "3"),
         variable("lock_wait_timeout", "1"), variable("innodb_lock_wait_timeout", "1"), variable("net_write_timeout", "2"),
-        variable("init_connect", "SET NAMES latin1"), global("time_zone", "+09:00"), option("character_set_server=latin1", at: .all),
+        variable("init_connect", "SET NAMES latin1"), global("time_zone", "+09:00"),
+        option("character_set_server=latin1", "collation_server=latin1_swedish_ci", at: .all),
         variable("transaction_isolation", "SERIALIZABLE"), variable("transaction_isolation", "READ-COMMITTED"),
         variable("completion_type", "CHAIN"), variable("auto_increment_increment", "7"), global("sql_safe_updates", "ON"),
         global("sql_auto_is_null", "ON"), global("sql_quote_show_create", "OFF"), variable("max_join_size", "1000"),
