@@ -119,9 +119,15 @@ import Testing
         // Kingbus starts former primaries itself, and nobody knows which server is next while there is no primary.
         server.standing = .undoing
         for primary in ["db2", nil] {
-            attachment = Attachment(replica: try self.replica(), status: try status(), registered: server, primary: primary)
+            var former = try self.replica()
+            former.facts.channels = [ReplicationChannel()]
+            attachment = Attachment(replica: former, status: try status(), registered: server, primary: primary)
             #expect(throws: ClusterError.self) { try attachment.check() }
         }
+        // Without settings, Kingbus could never start it.
+        attachment = Attachment(replica: try self.replica(), status: try status(), registered: server, primary: "db2")
+        try attachment.check()
+        #expect(attachment.statements(user: "repl", password: nil).last?.hasPrefix("CHANGE REPLICATION SOURCE TO ") == true)
         server.standing = .member
         attachment = Attachment(replica: try self.replica(), status: try status(), registered: server, primary: "db2")
         try attachment.check()

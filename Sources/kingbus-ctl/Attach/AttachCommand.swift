@@ -96,7 +96,7 @@ struct AttachCommand: CtlCommand {
     /// MySQL ignores events with its own `server_id`. If the server was restored from an old copy, it would never get back the transactions
     /// that it committed itself after the copy, and there would be no error.
     private func checkLoss(_ attachment: Attachment) throws(ClusterError) {
-        let lost = attachment.isPrimary ? GTIDSet() : try attachment.lost()
+        let lost = attachment.getsOnlySettings ? GTIDSet() : try attachment.lost()
         guard !lost.isEmpty else { return }
         let reason = "the server lacks transactions that it committed itself, and ignores them if it still has the same server_id: \(lost)"
         let hint =
@@ -119,7 +119,7 @@ struct AttachCommand: CtlCommand {
                 attachment.primary = answer.primary.server
             }
             let unknown = try attachment.unknown()
-            if attachment.isPrimary || unknown.all.isEmpty || unknown.isOwn || .now >= deadline { return attachment }
+            if attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn || .now >= deadline { return attachment }
             // If the task is cancelled, the next request reports it.
             try? await Task.sleep(for: Self.pollInterval)
         }
@@ -127,7 +127,7 @@ struct AttachCommand: CtlCommand {
 
     // MARK: - Running the statements
 
-    /// - Returns: the node that the server reads from; nil if it is the primary.
+    /// - Returns: the node that the server reads from; nil if it only gets the settings.
     private func attach(_ attachment: Attachment, _ mysql: MySQLConnection) async throws(ClusterError) -> HostPort? {
         let password = try password()
         if let objection = ReplicaPassword.objection(toByteCount: password.utf8.count) {
@@ -142,7 +142,7 @@ struct AttachCommand: CtlCommand {
                 throw ClusterError(.failure, "\(error.endpoint): \(name) failed: \(reason)\(resume(attachment, mysql))", hint: error.hint)
             }
         }
-        return attachment.isPrimary ? nil : try await waitUntilReplicating(mysql, attachment)
+        return attachment.getsOnlySettings ? nil : try await waitUntilReplicating(mysql, attachment)
     }
 
     /// Starts the replication again that ran before the statements.

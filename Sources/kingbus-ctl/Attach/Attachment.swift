@@ -14,6 +14,9 @@ struct Attachment {
     /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
     var isPrimary: Bool { registered != nil && registered?.name == primary }
 
+    /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one that lacks the settings for that.
+    var getsOnlySettings: Bool { isPrimary || registered.map { $0.standing != .member } == true && replica.facts.channel == nil }
+
     /// The cluster's transactions.
     var executed: GTIDSet { get throws(ClusterError) { try status.set(status.executedGTIDSet) } }
 
@@ -67,7 +70,7 @@ struct Attachment {
             guard primary != nil else {
                 throw refuse("the primary is being replaced", "run the command again when kingbus-ctl primary shows one")
             }
-            guard !isPrimary else { return }
+            guard !getsOnlySettings else { return }
             guard registered.standing == .member else {
                 throw refuse(
                     "it was the primary, and Kingbus lets it replicate when that is safe",
@@ -164,7 +167,7 @@ struct Attachment {
         if words.hasSource { options += ["SOURCE_RETRY_COUNT=3", "SOURCE_CONNECTION_AUTO_FAILOVER=1"] }
         if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
         let settings = (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
-        return isPrimary
+        return getsOnlySettings
             ? settings : (replica.facts.channel != nil ? ["STOP \(words.replica)"] : []) + settings + ["START \(words.replica)"]
     }
 
