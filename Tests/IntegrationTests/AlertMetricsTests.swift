@@ -28,6 +28,12 @@ extension IntegrationTests {
 
             // Kingbus also reports a problem of a registered server as an alert.
             await servers["db2"].kill()
+            // A node reports server_unknown for as long as another one has a recent answer of the server.
+            for node in nodes {
+                try await eventually("\(node.name) to report that db2 is gone") {
+                    try await node.report().alerts.contains { $0.code == "server_unsuitable" }
+                }
+            }
             let fired = try await AlertServers.wait(for: ["KingbusNeedsAttention", "KingbusReplicaGone"], at: nodes, since: healthy)
             #expect(fired["KingbusNeedsAttention"]?.contains("Kingbus reports server_unsuitable.") == true, "\(fired)")
         }

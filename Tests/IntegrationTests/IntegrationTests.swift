@@ -34,7 +34,8 @@ private actor Turns {
 
     /// The longest first.
     private static let longest: [Any.Type] = [
-        IntegrationTests.ThreeNodes.self, IntegrationTests.FlashbackApply.self, IntegrationTests.ClusterFaults.self,
+        IntegrationTests.Failover.self, IntegrationTests.OlderReleases.self, IntegrationTests.ThreeNodes.self,
+        IntegrationTests.FlashbackApply.self, IntegrationTests.ClusterFaults.self,
         IntegrationTests.Clients.self, InspectSQLTests.self, InspectServerTests.self, IntegrationTests.Traffic.self,
         IntegrationTests.Retention.self, IntegrationTests.UpstreamCandidates.self, IntegrationTests.Flashback.self,
         IntegrationTests.NetworkFaults.self, IntegrationTests.FullDisks.self, IntegrationTests.RandomFlashback.self,
