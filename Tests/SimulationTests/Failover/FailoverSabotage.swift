@@ -26,4 +26,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresFilters
     /// A server is opened while a replica accepts writes.
     case ignoresWritableReplicas
+    /// A replica that has skipped transactions and applied later ones is not held.
+    case ignoresGaps
+    /// Two servers with one `server_id` are not noticed.
+    case ignoresServerIDs
 }

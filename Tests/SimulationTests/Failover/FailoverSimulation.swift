@@ -41,6 +41,7 @@ final class FailoverSimulation {
 
     /// What the nodes know about the servers.
     private var answers: [String: ServerWatch.Answer] = [:]
+    private var progress: [String: ServerProgress] = [:]
     private var lastSign: [String: UInt64] = [:]
 
     private var nextRow = 1
@@ -72,6 +73,7 @@ final class FailoverSimulation {
             lastSign[server.name] = 0
         }
         servers[1].hasFilter = chance(10)
+        if servers.count == 3, chance(20) { servers[2].serverID = servers[0].serverID }
     }
 
     // MARK: - Running
@@ -140,6 +142,10 @@ final class FailoverSimulation {
                 fail("\(server.name) has other rows than the log: \(other.joined(separator: ", "))")
                 return nil
             }
+            guard !server.isOutOfOrder else {
+                fail("\(server.name) has applied rows after later ones")
+                return nil
+            }
             guard server.isReadOnly == (server.name != primary.name) else { return "\(server.name) has the wrong role" }
         }
         return nil
@@ -200,12 +206,7 @@ final class FailoverSimulation {
             return
         }
         guard server.executed != executed else { return }
-        var missing: [Transaction] = []
-        for transaction in log where !server.executed.contains(transaction.gtid) {
-            missing.append(transaction)
-            if missing.count == 20 { break }
-        }
-        server.replicate(missing)
+        server.replicate(from: log, limit: 20)
     }
 
     private func ask(_ server: SimulatedServer) {
@@ -214,6 +215,7 @@ final class FailoverSimulation {
         let (facts, askedAt) = (server.facts, clock)
         later(draw(100...30_000)) { simulation in
             simulation.answers[server.name] = ServerWatch.Answer(facts: facts, askedAt: askedAt)
+            simulation.progress[server.name, default: ServerProgress()].take(facts, required: simulation.executed, at: simulation.clock)
             simulation.lastSign[server.name] = simulation.now
         }
     }
@@ -228,6 +230,8 @@ final class FailoverSimulation {
         view.facts = recent.mapValues(\.facts)
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
         if sabotage != .ignoresDoubt { view.doubt = doubt }
+        if sabotage != .ignoresGaps { view.progress = progress }
+        if sabotage != .ignoresServerIDs { view.serverIDs = answers.mapValues(\.facts.serverID) }
         view.isPulling = isPulling
         view.isOwnStep = ownStep != nil && ownStep == settings.failover.primary
         view.address = HostPort(host: "n1", port: 3307)
@@ -256,6 +260,11 @@ final class FailoverSimulation {
     /// Checks a step against what the servers have answered.
     private func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
         if case .close(.silence, _, _) = change, let doubt { fail("the primary is replaced automatically, although \(doubt)") }
+        if case .choose(let name) = change, let server = server(name),
+            log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
+        {
+            fail("\(name) is chosen, and skips transactions that it needs")
+        }
         guard case .open = change else { return }
         for name in view.facts.keys where isReplica(name) && answers[name]?.facts.isReadOnly == false {
             fail("a server is opened while \(name) accepts writes")
@@ -424,6 +433,8 @@ final class FailoverSimulation {
     private func help() {
         later(1_000_000) { $0.help() }
         for server in servers where !server.isRunning { restart(server) }
+        // A person reads the alert about a duplicate server_id some time later.
+        for server in servers where now > Self.duration + 30_000_000 { server.serverID = server.number }
         let primary = settings.failover.primary
         for server in servers where settings.failover[server.name]?.standing == .member && primary?.server != server.name {
             if primary?.step == .open, server.executed.isSubset(of: executed) { server.isReplicating = true }

@@ -9,7 +9,7 @@ final class SimulatedServer {
         var gtid: GTID
         /// The row that it inserts; nil if it is empty.
         var row: Int?
-        /// The number of the server that committed it first. A replica ignores its own.
+        /// The `server_id` of the server that committed it first. A replica ignores its own.
         var serverID: Int
     }
 
@@ -24,6 +24,7 @@ final class SimulatedServer {
     let number: Int
     let name: String
     let uuid: SourceID
+    var serverID: Int
     private var items: [Item] = []
     private(set) var rows: Set<Int> = []
     private(set) var executed = GTIDSet()
@@ -50,9 +51,16 @@ final class SimulatedServer {
     private var crashed = GTIDSet()
     /// Whether a replication filter leaves out every other row.
     var hasFilter = false
+    /// Transactions with rows that it has left out because of their `server_id`.
+    private var skipped = GTIDSet()
+    /// Whether it has applied a row after it had skipped an earlier one.
+    private var hasGap = false
+    /// Whether it has applied a row after a later one. A real server would have overwritten newer data.
+    private(set) var isOutOfOrder = false
 
     init(number: Int) {
         self.number = number
+        serverID = number
         name = "db\(number + 1)"
         uuid = SourceID(high: 9, low: UInt64(number) + 1)
     }
@@ -62,6 +70,7 @@ final class SimulatedServer {
     var facts: ServerFacts {
         var facts = ServerFacts()
         facts.serverUUID = "\(uuid)"
+        facts.serverID = UInt32(serverID + 1)
         facts.executed = executed
         facts.isReadOnly = isReadOnly
         facts.isSuperReadOnly = isReadOnly
@@ -70,6 +79,7 @@ final class SimulatedServer {
         var channel = ReplicationChannel()
         channel.isReceiving = isReplicating
         channel.isApplying = isReplicating
+        channel.lagSeconds = isReplicating ? 0 : nil
         if hasFilter { channel.filters = ["replicate_ignore_db": "shop"] }
         facts.channels = [channel]
         if hasFilter { facts.judge() }
@@ -94,7 +104,7 @@ final class SimulatedServer {
         for item in items where item.transaction.gtid.source == uuid { lastNumber = max(lastNumber, item.transaction.gtid.number) }
         lastNumber += 1
         guard let gtid = GTID(source: uuid, number: lastNumber) else { return }
-        let transaction = Transaction(gtid: gtid, row: row, serverID: number)
+        let transaction = Transaction(gtid: gtid, row: row, serverID: serverID)
         items.append(Item(transaction: transaction, isWaiting: true, hasClient: true))
         if !waitsForACK { endWaiting(through: items.count - 1, reports: true) }
     }
@@ -106,7 +116,7 @@ final class SimulatedServer {
                 for number in range {
                     guard let gtid = GTID(source: entry.source, number: number) else { continue }
                     items.append(
-                        Item(transaction: Transaction(gtid: gtid, serverID: self.number), isWaiting: waitsForACK, hasClient: false))
+                        Item(transaction: Transaction(gtid: gtid, serverID: serverID), isWaiting: waitsForACK, hasClient: false))
                     if !waitsForACK { execute(items[items.count - 1].transaction) }
                 }
             }
@@ -145,10 +155,19 @@ final class SimulatedServer {
         endWaiting(through: last, reports: true)
     }
 
-    /// Applies transactions of the log.
-    func replicate(_ transactions: [Transaction]) {
-        for transaction in transactions where transaction.serverID != number && !executed.contains(transaction.gtid) {
-            var transaction = transaction
+    /// Applies the next transactions of the log, at most `limit`.
+    func replicate(from log: [Transaction], limit: Int) {
+        let end = items.count + limit
+        for var transaction in log where items.count < end && !executed.contains(transaction.gtid) {
+            guard transaction.serverID != serverID else {
+                if transaction.row != nil { skipped.insert(transaction.gtid) }
+                continue
+            }
+            if skipped.contains(transaction.gtid) {
+                isOutOfOrder = isOutOfOrder || hasGap
+            } else if transaction.row != nil, !skipped.isSubset(of: executed) {
+                hasGap = true
+            }
             if hasFilter, transaction.row?.isMultiple(of: 2) == true { transaction.row = nil }
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
@@ -205,6 +224,7 @@ final class SimulatedServer {
     /// Takes the data of the log, as a clone of the primary would.
     func clone(_ log: [Transaction]) {
         (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
+        (serverID, skipped, hasGap, isOutOfOrder) = (number, GTIDSet(), false, false)
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
