@@ -40,6 +40,12 @@ struct CandidateWatch: Sendable {
         return first.index
     }
 
+    /// Makes the check of a candidate due, unless it has refused a login.
+    mutating func hasten(_ candidate: Int, at now: NIODeadline) {
+        guard let known = candidates[candidate], known.refusals == 0 else { return }
+        candidates[candidate]?.notBefore = min(known.notBefore, now)
+    }
+
     /// Notes which transactions of a candidate neither the log nor the server in use has.
     ///
     /// - Returns: the transactions that will not arrive from there, if there were none before; otherwise nil.

@@ -15,6 +15,8 @@ extension Upstream {
         show()
         guard !connection.isLooking else { return }
         let (current, now) = (connection.candidate, NIODeadline.now())
+        // A person who corrects the settings expects the alert to end within seconds.
+        if connection.semiSync?.corrections.isEmpty == false { watch.hasten(current, at: now) }
         let earlier = choice.toLookAt(before: current, at: now)
         // Alternate between the two kinds of checks. An earlier candidate that cannot be reached is due each time, and would leave no time for the
         // others.

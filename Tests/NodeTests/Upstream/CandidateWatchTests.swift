@@ -28,6 +28,16 @@ import Testing
         #expect([301, 302].map { watch.next(of: 1, every: .seconds(60), at: at($0 * 60)) } == [0, 0])
     }
 
+    @Test func `a check can be hastened, but not that of a candidate which has refused the login`() {
+        var watch = CandidateWatch()
+        #expect(watch.next(of: 1, every: .seconds(60), at: at(0)) == 0)
+        watch.hasten(0, at: at(5))
+        #expect(watch.next(of: 1, every: .seconds(60), at: at(5)) == 0)
+        watch.refused(0, at: at(5))
+        watch.hasten(0, at: at(10))
+        #expect(watch.next(of: 1, every: .seconds(60), at: at(10)) == nil)
+    }
+
     @Test func `transactions that only one candidate has are stranded if they are still there at the next look`() {
         var watch = CandidateWatch()
         #expect(watch.note(SourceFile.set("5-6"), at: 1) == nil)
