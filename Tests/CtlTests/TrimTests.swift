@@ -22,12 +22,12 @@ import ToolArguments
         /// The sizes of the file before each of its transactions, and after the last one.
         let sizes: [Int]
 
-        init(flags: EventFlags = .binlogInUse, numbers: [UInt64] = [5, 6, 7, 8]) throws {
+        init(flags: EventFlags = .binlogInUse, numbers: [UInt64] = [5, 6, 7, 8], threadID: UInt32? = nil) throws {
             folder = try TemporaryFolder()
             var file = ServerBinlogFile(earlier: set("1-4"), flags: flags)
             var sizes = [file.bytes.count]
             for number in numbers {
-                file.appendTransaction(gtid(number))
+                file.appendTransaction(gtid(number), threadID: threadID)
                 sizes.append(file.bytes.count)
             }
             (binlog, self.sizes) = (file.bytes, sizes)
@@ -91,6 +91,14 @@ import ToolArguments
         let again = try await Self.trim(server, log: "1-6")
         #expect(again.keptIn == nil && again.reason == "the cluster has all of the server's transactions")
         #expect(try server.current.count == server.sizes[2])
+    }
+
+    @Test func `nothing is cut if a client has committed again after one of the transactions`() async throws {
+        let server = try Server(threadID: 40)
+        let result = try await Self.trim(server, log: "1-6")
+        #expect(result.reason?.contains("has reported \(Self.gtid(7))") == true && result.needsAttention)
+        #expect(try server.current == server.binlog)
+        #expect(try await Self.trim(server, log: "1-7").gtidSet == "\(Self.set("8"))")
     }
 
     @Test func `if it ended before the cut, it begins again`() async throws {

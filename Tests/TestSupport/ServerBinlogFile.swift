@@ -22,13 +22,15 @@ public struct ServerBinlogFile {
     }
 
     /// Appends GTID, BEGIN and XID.
-    public mutating func appendTransaction(_ gtid: GTID) {
+    ///
+    /// - Parameter threadID: nil for a connection of its own.
+    public mutating func appendTransaction(_ gtid: GTID, threadID: UInt32? = nil) {
         var body: [UInt8] = [0]
         gtid.source.encode(into: &body)
         body.append(littleEndian: gtid.number)
         append(.gtid, body)
         QueryEvent.encode(
-            Array("BEGIN".utf8), database: [],
+            Array("BEGIN".utf8), database: [], threadID: threadID ?? UInt32(truncatingIfNeeded: gtid.number),
             in: EventEnvelope(serverID: 1, position: .startingAt(UInt64(bytes.count)), checksum: .crc32), into: &bytes)
         append(.xid, [UInt8](repeating: 1, count: 8))
     }

@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import MySQLClient
 
 /// Statements that are logged as text.
 extension Planner {
@@ -15,6 +16,8 @@ extension Planner {
         case .xa:
             if !transaction.isDecidedXA { block(at: offset, input, "an XA statement at an impossible place: \(query.excerpt)") }
         case .change where RunProgress.isOwn(query, isMariaDB: isMariaDB): takeRun(query.query)
+        // The table stays empty, as on a replica that has restarted.
+        case .change where options.rewinds && StatementHead(query).emptiesMemoryTable: return
         case .change(let kind) where transaction.isKept || !options.rows.wants(kind):
             if options.rows.wants(kind) { noteKeptChange(at: offset, input) }
             // What happened to tables is judged once all statements about them are known.

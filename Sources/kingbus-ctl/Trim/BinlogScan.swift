@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import MySQLClient
 import ToolArguments
 
 /// Finds the transactions in a file of a server's binary log, up to its end or the first event that is damaged. After a crash, MySQL also
@@ -21,11 +22,17 @@ struct BinlogScan: ~Copyable {
 
     private var reader: EventReader
     private var hasEnded = false
+    private let watched: GTIDSet
+    private var current: GTID?
+    /// The connections of the watched transactions that were read so far.
+    private(set) var order = CommitOrder()
     /// Complete once ``next()`` was called.
     private(set) var head = Head()
 
+    /// - Parameter watched: the transactions for ``order``.
     /// - Throws: ``ToolError`` if the file cannot be read, or is encrypted.
-    init(_ path: String) throws(ToolError) {
+    init(_ path: String, watching watched: GTIDSet = GTIDSet()) throws(ToolError) {
+        self.watched = watched
         var input = try ByteInput(path: path)
         let count = try input.fill(atLeast: BinlogMagic.byteCount)
         do throws(CodecError) { try BinlogMagic.check(input.bytes(count)) } catch {
@@ -85,7 +92,13 @@ struct BinlogScan: ~Copyable {
             try reader.loadWhole()
             let checksum = reader.checksum
             head.earlier = try PreviousGTIDsEvent(decoding: reader.head, checksum: checksum).gtidSet()
-        case .gtid, .gtidTagged: return try GTIDEvent(decoding: reader.head, checksum: reader.checksum).gtid
+        case .gtid, .gtidTagged:
+            current = try GTIDEvent(decoding: reader.head, checksum: reader.checksum).gtid
+            return current
+        case .query, .transactionPayload:
+            guard let current, watched.contains(current) else { break }
+            try reader.loadWhole()
+            if let statement = try StatementHead(of: reader.head, checksum: reader.checksum) { order.take(statement, of: current) }
         default: break
         }
         return nil

@@ -55,6 +55,9 @@ struct BinlogTrim {
             return Result(reason: "\(error)", needsAttention: error.code != .failure)
         }
         guard !surplus.isEmpty else { return Result(reason: "the cluster has all of the server's transactions") }
+        if let gtid = try binlog.reported(among: surplus) {
+            return Result(reason: "the server has reported \(gtid) as done, because its client has committed again", needsAttention: true)
+        }
         return Result(gtidSet: "\(surplus)", keptIn: try binlog.cut(surplus, keepingIn: stopped.directory))
     }
 

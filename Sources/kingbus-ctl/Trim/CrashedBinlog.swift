@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
 import Glibc
+import MySQLClient
 import ToolArguments
 
 /// The last file of the binary log of a server that does not run, and the transactions in it.
@@ -16,6 +17,13 @@ struct CrashedBinlog {
         self.path = path
         head = scan.head
         self.transactions = transactions
+    }
+
+    /// One of these transactions that the file shows to be reported to its client; nil if there is none.
+    func reported(among surplus: GTIDSet) throws(ToolError) -> GTID? {
+        var scan = try BinlogScan(path, watching: surplus)
+        while try scan.next() != nil {}
+        return scan.order.reported
     }
 
     /// Cuts transactions from the end of the file, and keeps them in another one. MySQL then rolls them back when it starts.

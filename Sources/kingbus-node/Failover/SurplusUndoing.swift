@@ -100,6 +100,8 @@ struct SurplusUndoing {
             if let refusal = try rewind(copy) { return refusal }
             let next = try connect()
             try next.run("SET SESSION sql_log_bin = OFF, transaction_read_only = OFF")
+            // No binary log has the undoing. If the machine failed, the rows could come back after the log has noted that they are gone.
+            try UndoProgress(session: next).flush()
             try UndoProgress(session: next).store(UndoProgress.Part(number: part.number, gtids: part.gtids, isUndone: true))
             return nil
         }

@@ -6,16 +6,14 @@ struct TransactionOutline: Hashable {
     var gtid: GTID
     /// The position of its first event in the server's file.
     var offset: UInt64
-    /// False for an empty transaction, and for FLUSH, ANALYZE and OPTIMIZE.
+    /// False for an empty transaction, and for one whose statement ``StatementHead/isHarmless``.
     var changesData = false
     var xa: XAStatement?
 }
 
 /// Reads the outlines of the transactions in one binlog file. Its memory does not grow with the size of events.
 struct OutlineReader {
-    /// The bytes of an event that are examined. They hold at least one block of a compressed transaction.
-    private static let headBytes = 256 << 10
-    private static let harmlessStatements = ["FLUSH ", "ANALYZE ", "OPTIMIZE "]
+    private static let headBytes = StatementHead.eventBytes
 
     private let read: (UnsafeMutableRawBufferPointer) throws -> Int
     private var head = [UInt8](repeating: 0, count: headBytes)
@@ -46,8 +44,9 @@ struct OutlineReader {
                 if let open, !body(open) { return false }
                 let offset = UInt64(header.endPosition &- header.eventLength)
                 open = try GTIDEvent(decoding: event, checksum: checksum).gtid.map { TransactionOutline(gtid: $0, offset: offset) }
-            case .query: try Self.take(QueryEvent(decoding: event, checksum: checksum).query, into: &open)
-            case .transactionPayload: try takePayload(event, into: &open)
+            case .query, .transactionPayload:
+                if let statement = try StatementHead(of: event, checksum: checksum) { Self.take(statement, into: &open) }
+                if header.type == .transactionPayload { open?.changesData = true }
             case .xid: break
             default: open?.changesData = true
             }
@@ -56,22 +55,10 @@ struct OutlineReader {
         return open.map(body) ?? true
     }
 
-    private static func take(_ statement: RawSpan, into open: inout TransactionOutline?) {
-        let start = String(decoding: statement.extracting(0..<min(statement.byteCount, 16)).array, as: UTF8.self).uppercased()
-        guard start != "BEGIN", start != "COMMIT", !harmlessStatements.contains(where: start.hasPrefix) else { return }
-        if open?.changesData == false { open?.xa = XAStatement(statement) }
-        open?.changesData = true
-    }
-
-    /// Only the first event of a compressed transaction matters, which may be an XA START.
-    private func takePayload(_ event: RawSpan, into open: inout TransactionOutline?) throws {
-        let payload = try TransactionPayloadEvent(decoding: event, checksum: checksum)
-        var reader = try TransactionPayloadReader(payload)
-        let start = min(Int(payload.payloadOffset), event.byteCount)
-        var input = ByteReader(event.extracting(start..<Int(min(UInt64(start) + payload.payloadSize, UInt64(event.byteCount)))))
-        if case .event(let first) = try reader.next(&input), first.type == .query {
-            Self.take(try QueryEvent(decoding: reader.event, checksum: .none).query, into: &open)
-        }
+    private static func take(_ statement: StatementHead, into open: inout TransactionOutline?) {
+        guard !statement.isHarmless else { return }
+        let text = statement.text
+        if open?.changesData == false { open?.xa = XAStatement(text.span.bytes) }
         open?.changesData = true
     }
 

@@ -32,6 +32,13 @@ struct UndoProgress {
         }
     }
 
+    /// Brings all earlier commits to the disk, whatever `innodb_flush_log_at_trx_commit` is. InnoDB does that for each new table, and FLUSH would
+    /// need another privilege. The session must have ``ExclusiveWrites``.
+    func flush() throws(ServerTaskError) {
+        try session.run("CREATE TABLE IF NOT EXISTS \(Self.database).flushed (id INT PRIMARY KEY) ENGINE = InnoDB")
+        try session.run("DROP TABLE \(Self.database).flushed")
+    }
+
     /// Stores a part. The session must have ``ExclusiveWrites``.
     func store(_ part: Part) throws(ServerTaskError) {
         try session.run("CREATE DATABASE IF NOT EXISTS \(Self.database)")
@@ -48,7 +55,8 @@ extension ServerSession {
     /// Removes the progress of the undoing. It is needed until the log says that everything is undone.
     func removeUndoProgress() throws(ServerTaskError) {
         let writes = ExclusiveWrites(session: self)
-        if try !run("SHOW DATABASES LIKE '\(UndoProgress.database)'").rows.isEmpty {
+        // With skip_show_database, SHOW DATABASES needs a privilege.
+        if try !run("SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '\(UndoProgress.database)'").rows.isEmpty {
             try writes.begin()
             try run("DROP DATABASE IF EXISTS \(UndoProgress.database)")
         }
