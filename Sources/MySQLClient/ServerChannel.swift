@@ -1,4 +1,5 @@
 import Common
+import Glibc
 import NIOCore
 import NIOPosix
 
@@ -20,6 +21,9 @@ struct ServerChannel: Sendable {
             channel = try ClientBootstrap(group: Self.group)
                 .connectTimeout(.milliseconds(Int64(timeoutMilliseconds)))
                 .channelOption(.socketOption(.so_keepalive), value: 1)
+                // A machine that was reset tells nobody. By default, the kernel would first ask it after two hours.
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 30)
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 30)
                 .channelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .channelOption(.recvAllocator, value: Self.allocator)
                 .channelInitializer { $0.pipeline.addHandler(inbox) }

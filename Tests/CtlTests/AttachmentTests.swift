@@ -128,6 +128,14 @@ import Testing
         attachment = Attachment(replica: try self.replica(), status: try status(), registered: server, primary: "db2")
         try attachment.check()
         #expect(attachment.statements(user: "repl", password: nil).last?.hasPrefix("CHANGE REPLICATION SOURCE TO ") == true)
+        // Nor could it with an old password.
+        var refused = try self.replica()
+        refused.facts.channels = [ReplicationChannel()]
+        refused.facts.channels[0].receiverErrorCode = .accessDenied
+        attachment = Attachment(replica: refused, status: try status(), registered: server, primary: "db2")
+        try attachment.check()
+        let repair = attachment.statements(user: "repl", password: nil)
+        #expect(repair.first == "STOP REPLICA" && repair.last?.hasPrefix("CHANGE REPLICATION SOURCE TO ") == true)
         server.standing = .member
         attachment = Attachment(replica: try self.replica(), status: try status(), registered: server, primary: "db2")
         try attachment.check()
@@ -183,6 +191,17 @@ import Testing
         // The server itself is connected already.
         status.replicas[0].serverUUID = Self.own
         #expect(try message(serverID: 2) == nil)
+    }
+
+    @Test("if a transaction cannot be applied, the hint corrects the settings that can be the cause")
+    func stoppedApplier() throws {
+        var replica = try replica()
+        replica.facts.variables.merge(["binlog_format": "STATEMENT", "log_bin": "ON", "log_replica_updates": "OFF"]) { $1 }
+        #expect(replica.hintForStoppedApplier.hasPrefix("correct that there"))
+        replica.facts.variables["log_replica_updates"] = "ON"
+        #expect(replica.hintForStoppedApplier.contains("Run there: SET PERSIST binlog_format = ROW."))
+        replica.waitingFilters = ["replicate_do_db": "shop"]
+        #expect(replica.hintForStoppedApplier.contains("Remove replicate_do_db from its my.cnf"))
     }
 
     @Test("a reset is advised only for transactions that the upstream lacks, too")

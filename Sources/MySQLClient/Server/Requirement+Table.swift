@@ -76,8 +76,9 @@ extension Requirement {
             "log_replica_updates", is: "ON", isDynamic: false, [.upstream: .advice, .primary: .obstacle],
             "The binary log lacks what the server receives by replication. Kingbus and its replicas do not get these transactions."),
         variable(
-            "binlog_format", is: "ROW", obstacleForSources,
-            "The same statement can change other rows on a replica than here. flashback and change-data tools need rows, too."),
+            "binlog_format", "ROW", obstacleForSources,
+            "The same statement can change other rows on a replica than here. flashback and change-data tools need rows, too."
+        ) { value, facts in value.uppercased() == "ROW" ? nil : facts.settingForApplier("binlog_format", to: "ROW") },
         Requirement(
             name: "binlog_do_db, binlog_ignore_db", wanted: "not set", levels: [.upstream: .warning, .primary: .obstacle],
             meaning: "Changes of the other databases are in no binary log, so only this server has them.", reads: []
@@ -177,6 +178,13 @@ extension Requirement {
                     "channels", "it also replicates on the channel \(name)",
                     Cure(["STOP REPLICA FOR CHANNEL \(name)", "RESET REPLICA ALL FOR CHANNEL \(name)"]))
             }
+        },
+        Requirement(
+            name: "binlog_format of a replica", wanted: "ROW or MIXED", levels: [.replica: .warning, .registered: .warning],
+            meaning: "Replication stops at the first row event, because the server cannot write it to its own binary log.", reads: []
+        ) { facts in
+            guard facts["binlog_format"] == "STATEMENT", facts["log_bin"] == "ON", facts["log_replica_updates"] == "ON" else { return [] }
+            return [Finding("binlog_format", is: "STATEMENT", facts.settingForApplier("binlog_format", to: "ROW"))]
         },
         variable(
             "replica_skip_errors", "OFF", changesRows, "The server goes on after a change that it could not apply, so its rows can differ."
@@ -350,10 +358,10 @@ extension Requirement {
             ],
             obstacleForRegistered, "Kingbus cannot open and close the server."),
         Requirement(
-            name: "privileges to watch", wanted: "SELECT on performance_schema", levels: obstacleForRegistered,
-            meaning: "Kingbus cannot see how the server will start.", reads: []
+            name: "privileges to watch", wanted: "SELECT on performance_schema", levels: [.primary: .warning],
+            meaning: shutdownLog, reads: []
         ) { facts in
-            guard let grants = facts.grants, facts.persisted == nil else { return [] }
+            guard let grants = facts.grants, !grants.has("SELECT", database: "performance_schema", table: "error_log") else { return [] }
             let cure = Cure(["GRANT SELECT ON performance_schema.* TO \(grants.account)"], isForPrimary: true)
             return [Finding("privileges", "its user may not read performance_schema", cure)]
         },
@@ -372,6 +380,9 @@ extension Requirement {
 extension ServerFacts {
     /// Whether it is a server of Amazon RDS or Aurora.
     fileprivate var isRDS: Bool { self["aurora_version"] != nil || self["basedir"]?.hasPrefix("/rdsdbbin/") == true }
+
+    /// How to give it a `server_id` of its own. After a new start, its replication asks for the transactions that it has skipped.
+    package var newServerID: Cure { settingForApplier("server_id", to: "\(unusedServerID)") }
 
     /// A `server_id` that hardly any other server has. It comes from the `server_uuid`, so a hint stays the same.
     package var unusedServerID: UInt32 {

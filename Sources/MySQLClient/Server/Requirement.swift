@@ -196,6 +196,14 @@ extension ServerFacts {
     /// The cure that gives a variable a value, also after the next start.
     func setting(_ variable: String, to values: String...) -> Cure { setting(variable, toEach: values) }
 
+    /// The same for a variable that MySQL refuses to change during replication, or that takes effect only when replication starts.
+    func settingForApplier(_ variable: String, to value: String) -> Cure {
+        var cure = setting(variable, to: value)
+        let replica = ReplicationWords(of: release).replica
+        if isReplicating { cure.statements = ["STOP \(replica)"] + cure.statements + ["START \(replica)"] }
+        return cure
+    }
+
     func setting(_ variable: String, toEach values: [String]) -> Cure {
         let canPersist = release >= ServerVersion(8, 0, 11)
         return Cure(

@@ -73,6 +73,7 @@ extension ServerFacts {
 
     private static let stateVariables = [
         "version", "version_comment", "server_uuid", "server_id", "read_only", "super_read_only", "offline_mode", "max_connections",
+        "skip_replica_start",
     ]
 
     private mutating func readVariables(_ connection: MySQLConnection) throws(ClientError) {

@@ -197,7 +197,7 @@ struct AttachCommand: CtlCommand {
             if !state.applierError.isEmpty, !state.isApplying {
                 throw ClusterError(
                     .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerError ?? state.applierError)",
-                    hint: "correct that there and start its replication again, or copy the data again from another replica")
+                    hint: attachment.replica.hintForStoppedApplier)
             }
             if state.receiverErrorCode == .accessDenied {
                 throw ClusterError(.notPermitted, "\(mysql.endpoint) is refused: \(state.receiverError)")

@@ -14,8 +14,11 @@ struct Attachment {
     /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
     var isPrimary: Bool { registered != nil && registered?.name == primary }
 
-    /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one that lacks the settings for that.
-    var getsOnlySettings: Bool { isPrimary || registered.map { $0.standing != .member } == true && replica.facts.channel == nil }
+    /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one without working settings for that.
+    var getsOnlySettings: Bool {
+        let hasSettings = replica.facts.channel.map { $0.receiverErrorCode != .accessDenied } ?? false
+        return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
+    }
 
     /// The cluster's transactions.
     var executed: GTIDSet { get throws(ClusterError) { try status.set(status.executedGTIDSet) } }
@@ -51,13 +54,13 @@ struct Attachment {
         }
         guard replica.facts.serverID != 0, replica.facts.serverID != status.serverID else {
             throw refuse(
-                "the cluster has the same server_id, or it is 0: \(replica.facts.serverID)", "change it there: SET PERSIST server_id = …")
+                "the cluster has the same server_id, or it is 0: \(replica.facts.serverID)", replica.facts.newServerID.hint(at: nil))
         }
         // MySQL would report it only if the other server were the direct source.
         if let other = namesake {
             throw refuse(
                 "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips transactions with its own",
-                "change it there: SET PERSIST server_id = …")
+                replica.facts.newServerID.hint(at: nil))
         }
         if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
             let word = ReplicationWords(of: replica.facts.release).replica
@@ -167,8 +170,8 @@ struct Attachment {
         if words.hasSource { options += ["SOURCE_RETRY_COUNT=3", "SOURCE_CONNECTION_AUTO_FAILOVER=1"] }
         if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
         let settings = (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
-        return getsOnlySettings
-            ? settings : (replica.facts.channel != nil ? ["STOP \(words.replica)"] : []) + settings + ["START \(words.replica)"]
+        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(words.replica)"] : []
+        return stop + settings + (getsOnlySettings ? [] : ["START \(words.replica)"])
     }
 
     /// Changes the replica's list of sources to the nodes. MySQL refuses to add a source that is there already.

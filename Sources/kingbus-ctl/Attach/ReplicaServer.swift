@@ -34,6 +34,15 @@ struct ReplicaServer {
         attached.judge()
         return attached.findings(for: .replica)
     }
+
+    /// What a person can do if it cannot apply a transaction. Its settings are the first suspects.
+    var hintForStoppedApplier: String {
+        let causes = findings.filter { $0.levels[.replica] != .advice }
+        guard !causes.isEmpty else {
+            return "correct that there and start its replication again, or copy the data again from another replica"
+        }
+        return "Its settings can be the cause: \(causes.problems). \(causes.hint(at: nil)) Then run this command again."
+    }
 }
 
 extension ReplicaServer {

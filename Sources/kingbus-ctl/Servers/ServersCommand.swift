@@ -117,6 +117,9 @@ struct ServersCommand: AsyncParsableCommand {
                     "its commits wait for the cluster after a restart only if you run there: SET PERSIST rpl_semi_sync_source_enabled = ON"
                 return "\(name) removed; after a restart it is still read-only, until you run there: RESET PERSIST super_read_only\n"
                     + (servers.count == 1 ? waiting + "\n" : "")
+                    + (servers.contains { $0.name == name && $0.standing != .member }
+                        ? "it was not back as a replica yet, so its offline mode may be on and its events off; a restart of it ends both\n"
+                        : "")
             }
             return .success
         }

@@ -32,12 +32,6 @@ extension ServerFacts {
     /// The settings with which it stores the GTIDs of transactions whose changes it leaves out.
     var filters: [Finding] { obstacles.filter(\.cure.needsCopy) }
 
-    /// How to give it a `server_id` of its own. After a new start, its replication asks for the transactions that it has skipped.
-    var newServerID: Cure {
-        let change = "SET PERSIST server_id = \(unusedServerID)"
-        return Cure(isReplicating ? ["STOP REPLICA", change, "START REPLICA"] : [change])
-    }
-
     // MARK: - The next start
 
     /// Whether it is not known to start writable.

@@ -2,8 +2,8 @@ import ClusterAPI
 import Common
 import MySQLClient
 
-/// What is wrong with the registered servers. There is no alert only if each condition of the promise was seen to hold: a server that has not
-/// answered is an alert, too.
+/// What is wrong with the registered servers. The list of alerts is empty only if each condition of the promise was seen to hold. So a
+/// server that has not answered raises an alert, too.
 ///
 /// The message of an alert about one server begins with its name. A hint has one step in each sentence.
 extension ServerOverview {
@@ -147,6 +147,11 @@ extension ServerOverview {
     private func login(_ server: RegisteredServer) -> AlertAnswer? {
         let name = server.name
         guard name != added, let error = loginFailures[name] else {
+            if server.standing == .member, settings.primary?.server != name, view.facts[name]?.isOffline == true {
+                return AlertAnswer(
+                    code: "server_login", message: "\(name) is in offline mode, and accepts no clients",
+                    hint: Cure(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
+            }
             guard view.facts[name]?.isFull == true else { return nil }
             return AlertAnswer(code: "server_login", message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
         }
@@ -154,6 +159,8 @@ extension ServerOverview {
             switch error.code {
             case .refused(.accessDenied), .refused(.accessDeniedNoPassword):
                 "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE."
+                    + (server.standing == .member
+                        ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Cure(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
@@ -315,7 +322,9 @@ extension ServerOverview {
         let hint =
             facts.channel?.applierError.isEmpty == false
             ? Cure(needsCopy: true).hint(at: server.name)
-            : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
+            : facts.channel?.receiverErrorCode == .accessDenied
+                ? Self.attach(server)
+                : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
         return AlertAnswer(
             code: "server_returning", message: "\(server.name) was the primary, and does not replicate again yet\(failure)", hint: hint)
     }

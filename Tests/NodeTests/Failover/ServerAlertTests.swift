@@ -35,6 +35,9 @@ import Testing
     private static let primaries: [Case] = [
         Case(title: "all is well", alerts: []),
         Case(
+            title: "a replica is offline", seen: { $0.facts["db2"]!.isOffline = true }, alerts: ["server_login"], text: "offline_mode = OFF"
+        ),
+        Case(
             title: "nobody has allowed a failover", seen: lost, silent: ["db1"], alerts: ["primary_gone"], text: "automatic failover is off"
         ),
         Case(
