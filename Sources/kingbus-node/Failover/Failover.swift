@@ -190,7 +190,10 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         }
         watch.hurry(view.settings.primary?.step != .open || view.facts.isEmpty)
         let action = FailoverDecision(view).next
-        note { $0.decided(action, at: .now()) }
+        note {
+            $0.keep(only: view.settings.servers.map(\.name))
+            $0.decided(action, at: .now())
+        }
         if case .wait = action { return false }
         // After this check, a new leader has applied everything that was committed. Before it, any transaction of a server may look like a surplus.
         guard isLeader(in: term) else { return false }

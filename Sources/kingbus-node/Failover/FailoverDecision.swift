@@ -97,7 +97,12 @@ struct FailoverDecision {
             case .close(let cause, let target, let doubt):
                 return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
                     && settings.setStanding(.left, of: primary.server, reason: doubt ?? "")
-            case .choose(let name): return settings.choosePrimary(name, of: epoch, at: now)
+            case .choose(let name):
+                let wasMember = settings.failover[primary.server]?.standing == .member
+                guard settings.choosePrimary(name, of: epoch, at: now) else { return false }
+                guard wasMember, settings.failover[primary.server]?.standing == .left else { return true }
+                // Only a person can have let clients write at a candidate that is given up. So a crash there proves nothing.
+                return settings.setStanding(.left, of: primary.server, reason: "its commits have never waited for the cluster")
             case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
             case .standing(let standing, let name, let surplus, let reason):
                 return settings.setStanding(standing, of: name, surplus: surplus, reason: reason)
@@ -263,6 +268,12 @@ struct FailoverDecision {
     private func prepare(_ primary: PrimaryStep) -> Action {
         let name = primary.server
         let facts = facts[name]
+        // Choosing another server would make this one a former primary, and end the writes of its clients.
+        if let facts, let server = view.settings[name], server.standing == .member, isPromotedByHand(name),
+            !facts.executed.isSubset(of: view.log), reasonNotToOpen(server) != nil
+        {
+            return tendOthers() ?? .wait(for: "\(name) to become read-only")
+        }
         let others = candidates(besides: view.failed.union([name]))
         // A person has named another server while the change waited.
         if others.first == primary.target, self.facts[primary.target]?.isLocked == false,

@@ -22,6 +22,9 @@ struct FailoverStatus: Sendable {
         failures = failures.filter { now - $0.value.at < Self.failureTime }
     }
 
+    /// Forgets the failures of servers that are not registered any more.
+    mutating func keep(only names: [String]) { failures = failures.filter { names.contains($0.key) } }
+
     /// Notes how a task at a server has ended.
     ///
     /// - Parameter failure: nil if it was carried out.

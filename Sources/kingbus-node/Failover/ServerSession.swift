@@ -84,6 +84,13 @@ struct ServerSession {
         try run("SET \(Self.waiting(name)), GLOBAL \(name(Requirement.semiSyncSwitch)) = ON")
     }
 
+    func restorePrimary() throws(ServerTaskError) {
+        // If the switch still came from the server's start, a primary that a person makes read-only would look as if it had restarted.
+        let name = try semiSyncNames()(Requirement.semiSyncSwitch)
+        try run("SET GLOBAL \(name) = @@GLOBAL.\(name)")
+        try secureStart()
+    }
+
     /// The assignments with which a commit waits for the cluster however long that takes.
     private static func waiting(_ name: (String) -> String) -> String {
         Requirement.semiSyncSettings.map { "GLOBAL \(name($0.name)) = \($0.value)" }.joined(separator: ", ")
@@ -202,7 +209,9 @@ struct ServerSession {
         try removeUndoProgress()
         if !lost.isEmpty { try getBack(lost) }
         try run("RESET PERSIST IF EXISTS skip_replica_start")
-        try run("START REPLICA")
+        // A needless start would wait for a person's STOP REPLICA, and come before the statement that corrects the password.
+        let channel = try defaultChannel()
+        if !channel.isReceiving || !channel.isApplying { try run("START REPLICA") }
         try wait(
             for: required, seconds: Self.patience.replicaSeconds, "it gets the transactions that it missed; clients can connect after that")
         try run("SET GLOBAL offline_mode = OFF")
@@ -230,8 +239,12 @@ struct ServerSession {
     private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
         let result = try run("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(wanted)', \(seconds))")
         guard result.text(row: 0, column: 0) != "0" else { return }
-        let channels = ReplicationChannel.all(in: try run("SHOW REPLICA STATUS"))
-        let error = channels.first { $0.name.isEmpty }?.error ?? ""
+        let error = try defaultChannel().error
         throw ServerTaskError(reason: error.isEmpty ? reason : "it does not replicate: \(error)")
+    }
+
+    /// A channel that does not run if there is none.
+    private func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
+        ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
     }
 }

@@ -95,7 +95,7 @@ extension ServerTask {
         switch self {
         case .open: try ServerSession(at: target).open()
         case .restoreWaiting: try ServerSession(at: target).restoreWaiting()
-        case .restorePrimary: try ServerSession(at: target).secureStart()
+        case .restorePrimary: try ServerSession(at: target).restorePrimary()
         case .restoreReplica: try ServerSession(at: target).restoreReplica()
         case .makeReadOnly: try Self.makeReadOnly(target)
         case .receive(let address): try ServerSession(at: target).receive(from: address)

@@ -216,8 +216,9 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
             monitor.locked {
                 guard shared.connectedAt == connectedAt else { return }
                 shared.complete = answer
-                // A busy server is slow or full for a moment.
-                shared.failure = failure?.isTransient == true && failures < 3 ? shared.failure : failure
+                // A busy server is slow or full for a moment. If the fence ends a login in the middle, TLS fails.
+                let mayPass = failure.map { $0.isTransient || $0.code == .tls } ?? false
+                shared.failure = mayPass && failures < 3 ? shared.failure : failure
             }
         }
     }

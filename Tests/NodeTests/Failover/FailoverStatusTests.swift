@@ -31,6 +31,13 @@ import Testing
         #expect(status.problems.isEmpty)
     }
 
+    @Test func `the failure at a server that was removed is forgotten`() {
+        var status = FailoverStatus()
+        for name in ["db1", "db2"] { status.ended(at: name, failure: "it does not answer", at: Self.start) }
+        status.keep(only: ["db2"])
+        #expect(status.problems.keys.sorted() == ["db2"])
+    }
+
     @Test func `a message names the node whose folder has the saved transactions`() {
         let tools = ServerTools(folder: "/var/lib/kingbus/surplus", node: "n2", logger: Logger(label: "test"))
         #expect(tools.place(of: tools.folder + "/db1") == "on the node n2 in /var/lib/kingbus/surplus/db1")
