@@ -25,6 +25,8 @@ extension IntegrationTests {
             plan("binlog filter", .binlogFilter, .start, kill),
             plan("server_id of the primary", .firstServerID, at: 1, .running, kill),
             plan("server_id of another replica", .secondServerID, at: 2, .start, kill, servers: 3),
+            plan("statement format", .statementFormat, at: 1, .start, kill),
+            plan("statement format set later", .statementFormat, at: 1, .running, kill),
             plan("delayed replica", .delay, at: 1, .running, kill),
             plan("delayed replica at a failover", .delay, at: 1, .beforeFault, kill, servers: 3),
             plan("stopped applier", .stoppedApplier, at: 1, .running, kill),
@@ -61,6 +63,8 @@ extension IntegrationTests {
         /// A former primary has a surplus.
         private static let returns = [
             plan("surplus with autocommit=0", .noAutocommit, .start, cutOff),
+            plan("surplus with skip_show_database", .option("skip_show_database"), .start, cutOff),
+            plan("compressed surplus", .compression, .start, FieldFault(kind: .kill, silence: .link)),
             plan("surplus with a role", .role, .start, cutOff),
             FieldPlan(name: "surplus with an event", workload: [.events, .bulk], fault: cutOff),
             FieldPlan(name: "surplus with a trigger", workload: [.triggers], fault: cutOff),

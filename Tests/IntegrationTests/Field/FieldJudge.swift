@@ -24,8 +24,8 @@ struct FieldJudge {
     private let site: FieldSite
     private let clients: FieldClients
     private let began = ContinuousClock.now
-    /// The states that the primary had in this period. An event changes it all the time, so a replica may have an earlier one.
-    private var primaryStates: Set<[[String]]> = []
+    /// The rows of the event at the primary when the judge first looked.
+    private var firstBeats: Set<Int>?
 
     init(_ site: FieldSite, _ clients: FieldClients) {
         self.site = site
@@ -72,15 +72,22 @@ struct FieldJudge {
 
     private mutating func compareRows(with primary: String) async throws -> Violation? {
         let own = try await state(of: primary)
-        primaryStates.insert(own)
+        if firstBeats == nil { firstBeats = try await beats(at: primary) }
         for name in site.names where name != primary {
+            // The event adds rows all the time. So a replica must have those from before, and none that the primary lacks afterwards.
+            let copied = try await beats(at: name)
+            guard copied.isSuperset(of: firstBeats ?? []), copied.isSubset(of: try await beats(at: primary)) else {
+                return Violation(kind: .different, evidence: "\(name) and the primary \(primary) differ in the rows of the event")
+            }
             let state = try await state(of: name)
-            guard !primaryStates.contains(state) else { continue }
+            guard state != own else { continue }
             let tables = Set(Set(state).symmetricDifference(own).map { $0.count == 2 ? $0[0] : "prepared XA transactions" })
             return Violation(kind: .different, evidence: "\(name) and the primary \(primary) differ in \(tables.sorted())")
         }
         return nil
     }
+
+    private func beats(at name: String) async throws -> Set<Int> { try await Self.numbers(in: "shop.beats", at: name, of: site) }
 
     /// A digest of each table, and the prepared XA transactions. CHECKSUM TABLE would also see how a JSON value is stored.
     private func state(of name: String) async throws -> [[String]] {

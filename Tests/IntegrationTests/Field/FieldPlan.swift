@@ -82,7 +82,7 @@ extension FieldSetting {
 
     fileprivate var rank: Int {
         switch action {
-        case .newPassword, .coveredGTID: 0
+        case .newPassword, .coveredGTID, .betweenStopAndStart: 0
         case .sql(let sql): sql.hasPrefix("REVOKE") ? 0 : 1
         case .lock, nil: 2
         }

@@ -118,6 +118,7 @@ struct FieldRun {
     private func make(_ action: FieldSetting.Action, at name: String, primary: String) async throws {
         switch action {
         case .sql(let sql): try await site.run(sql, on: name)
+        case .betweenStopAndStart(let sql): try await site.run(name == primary ? sql : "STOP REPLICA; \(sql); START REPLICA", on: name)
         case .lock(let sql):
             let mark = "SELECT SLEEP(30)"
             let session = Task { [site] in try await site.run("\(sql); \(mark)", on: name, within: .seconds(120)) }

@@ -21,6 +21,10 @@ extension FieldSetting {
     static let readLock = FieldSetting(name: "FLUSH TABLES WITH READ LOCK", action: .lock("FLUSH LOCAL TABLES WITH READ LOCK"))
     static let newPassword = FieldSetting(name: "a new password", place: .primary, action: .newPassword)
     static let noChecksums = variable("binlog_checksum", "NONE")
+    static let statementFormat = FieldSetting(
+        name: "binlog_format=STATEMENT", preparation: Preparation(lines: ["binlog_format=STATEMENT"]),
+        action: .betweenStopAndStart("SET GLOBAL binlog_format = STATEMENT"))
+    static let compression = variable("binlog_transaction_compression", "ON")
     static let connectionControl = option("plugin_load_add=connection_control.so", at: .all)
     static let oldPlugin = FieldSetting(
         name: "the old semi-sync plugin in my.cnf", place: .all,
@@ -51,7 +55,7 @@ extension FieldSetting {
 
     private static let replicationHazards: [FieldSetting] = [
         option("replicate_do_db=shop", at: .replica), option("binlog_do_db=shop"), option("log_replica_updates=OFF"),
-        option("replica_skip_errors=1062,1032"), variable("replica_exec_mode", "IDEMPOTENT"), variable("binlog_format", "STATEMENT"),
+        option("replica_skip_errors=1062,1032"), variable("replica_exec_mode", "IDEMPOTENT"), statementFormat,
         variable("binlog_row_image", "MINIMAL"), statement("STOP REPLICA IO_THREAD", at: .replica),
         statement("STOP REPLICA; RESET REPLICA ALL", at: .replica),
         replication("CHANGE REPLICATION SOURCE TO SOURCE_CONNECTION_AUTO_FAILOVER = 0, SOURCE_AUTO_POSITION = 0"),
@@ -68,7 +72,7 @@ extension FieldSetting {
         statement("RESET PERSIST"), global("super_read_only", "ON", at: .primary), global("transaction_read_only", "ON"),
         global("sql_select_limit", "1"), variable("max_user_connections", "6"), variable("log_error_suppression_list", "MY-011145"),
         statement("REVOKE CONNECTION_ADMIN ON *.* FROM kingbus", at: .primary),
-        // At the primary, an application's lock on one table is no fault that Kingbus could see.
+        // Kingbus cannot see an application's lock on one table of the primary.
         FieldSetting(name: "LOCK TABLES READ", place: .replica, action: .lock("LOCK TABLES shop.orders READ")),
     ]
 
@@ -91,7 +95,7 @@ extension FieldSetting {
     ]
 
     private static let binlogHabits: [FieldSetting] = [
-        variable("binlog_transaction_compression", "ON"), variable("binlog_row_metadata", "FULL"),
+        compression, variable("binlog_row_metadata", "FULL"),
         variable("binlog_rows_query_log_events", "ON"), variable("binlog_row_value_options", "PARTIAL_JSON"),
         variable("max_binlog_size", "16384"), variable("binlog_order_commits", "OFF"), variable("binlog_group_commit_sync_delay", "20000"),
         variable("sync_binlog", "0"), variable("innodb_flush_log_at_trx_commit", "2"), option("binlog_row_event_max_size=256"),

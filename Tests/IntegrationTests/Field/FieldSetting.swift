@@ -19,6 +19,8 @@ struct FieldSetting: Sendable {
     /// What is done while the server is registered.
     enum Action: Sendable {
         case sql(String)
+        /// A statement that a replica accepts only while it is stopped.
+        case betweenStopAndStart(String)
         /// Statements whose session keeps its locks for half a minute.
         case lock(String)
         /// The user of Kingbus gets another password, and nobody tells Kingbus.

@@ -129,10 +129,12 @@ final class FieldSite: Sendable {
     func clone(_ name: String, from donor: String) async throws {
         try await revive(name)
         let port = self[donor].port
+        try await run("SET GLOBAL super_read_only = OFF", on: name)
+        for row in try await run("XA RECOVER", on: name) { try await run("XA ROLLBACK '\(row[3])'", on: name) }
         do {
             try await run(
                 """
-                SET GLOBAL super_read_only = OFF; SET GLOBAL clone_valid_donor_list = '127.0.0.1:\(port)';
+                SET GLOBAL clone_valid_donor_list = '127.0.0.1:\(port)';
                 CLONE INSTANCE FROM root@'127.0.0.1':\(port) IDENTIFIED BY ''
                 """, on: name, within: .seconds(90))
         } catch let error as CommandFailed where error.description.contains("supervisor") {

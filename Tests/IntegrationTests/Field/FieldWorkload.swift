@@ -16,9 +16,9 @@ enum FieldWorkload: CaseIterable, Sendable {
 
     /// The tables into which transactions insert their numbers. Filters leave out the second one.
     static let ledgers = ["shop.orders", "diary.notes"]
-    /// All tables, each with the expressions that show its rows.
+    /// All tables but that of the event, each with the expressions that show its rows.
     static let tables = [
-        "shop.orders": "id, HEX(note), UNIX_TIMESTAMP(made)", "diary.notes": "id", "shop.stock": "id, sold, facts", "shop.beats": "id",
+        "shop.orders": "id, HEX(note), UNIX_TIMESTAMP(made)", "diary.notes": "id", "shop.stock": "id, sold, facts",
         "shop.history": "id, order_id", "shop.marks": "colour, size", "shop.baskets": "id", "shop.items": "id, basket",
         "shop.imports": "id",
     ]
