@@ -111,7 +111,8 @@ struct Preflight: ~Copyable {
             }
             let offset = walk.reader.offset
             try walk.reader.finish(verifying: true)
-            if header.type == .transactionPayload, !planner.transaction.isKept || !planner.undone.isEmpty {
+            // A rewind also needs the XA PREPARE of a transaction that is kept.
+            if header.type == .transactionPayload, !planner.transaction.isKept || !planner.undone.isEmpty || options.rewinds {
                 try takePayload(header, at: offset, input)
             }
             if xa.committed != nil { try judgeCommittedXA(input) }

@@ -54,7 +54,7 @@ struct Rewind {
         let work = try check(undo, inputs, grants)
         for ended in work.plan.endedXA { _ = try changes(of: ended, grants) }
 
-        for xid in work.plan.preparedXA { try target.rollBack(xid) }
+        for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }
         try undoRows(work)
         for ended in work.plan.endedXA where try !target.isPrepared(ended.xid) { try prepareAgain(ended, grants) }
         tell(.notice, "the transactions are undone at \(target.name)")
@@ -138,7 +138,29 @@ struct Rewind {
         for statement in RowEventStatement.preamble(format) { try target.query(statement) }
     }
 
-    // MARK: - XA transactions that were ended
+    // MARK: - XA transactions
+
+    /// Gives the next transaction of a session that is logged a GTID of ``SourceID/rewind``.
+    private static func assignGTID(to session: Target) throws {
+        let executed = try GTIDSet(parsing: try session.query("SELECT @@GLOBAL.gtid_executed").text(row: 0, column: 0) ?? "")
+        try session.query("COMMIT")
+        try session.query("SET @@SESSION.gtid_next='\(SourceID.rewind):\((executed.lastNumber(source: .rewind) ?? 0) + 1)'")
+    }
+
+    /// The rollback is written to the binary log. If an XID is prepared twice in one file and not ended in between, MySQL does not start after a crash.
+    private mutating func rollBack(_ xid: String) throws {
+        let session = try connect(true)
+        current = session
+        try Self.prepareSession(of: session)
+        // MySQL ends another session's transaction only with autocommit.
+        try session.query("SET @@SESSION.autocommit=1")
+        try Self.assignGTID(to: session)
+        try session.rollBack(xid)
+        current = target
+        // MySQL also calls an XID unknown while another session has it.
+        guard try target.isPrepared(xid) else { return }
+        throw ToolError(.timedOut, file: target.connection.endpoint, "another session still has the XA transaction \(xid)")
+    }
 
     /// A plan that repeats the changes of an XA transaction. It undoes the binlog that would undo them.
     private func changes(of ended: Plan.EndedXA, _ grants: Grants) throws -> Work {
@@ -167,9 +189,7 @@ struct Rewind {
         current = session
         try Self.prepareSession(of: session)
         try announceRowEvents(work, on: session)
-        let executed = try GTIDSet(parsing: try session.query("SELECT @@GLOBAL.gtid_executed").text(row: 0, column: 0) ?? "")
-        try session.query("COMMIT")
-        try session.query("SET @@SESSION.gtid_next='\(SourceID.rewind):\((executed.lastNumber(source: .rewind) ?? 0) + 1)'")
+        try Self.assignGTID(to: session)
         try session.query("XA START \(ended.xid)")
         var output = ApplyOutput(session, work.tables, work.survey, keepsLaterRows: false, progress: nil, undoneBefore: 0)
         output.isInXA = true

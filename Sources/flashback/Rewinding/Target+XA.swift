@@ -15,15 +15,7 @@ extension Target {
     }
 
     /// Rolls a prepared transaction back, if the server still has it.
-    func rollBack(_ xid: String) throws(ToolError) {
-        // MySQL ends another session's transaction only with autocommit.
-        try query("SET @@SESSION.autocommit=1")
-        _ = try run("XA ROLLBACK \(xid)", unless: [.unknownXID, .rolledBackXID])
-        try query("SET @@SESSION.autocommit=0")
-        // MySQL also calls an XID unknown while another session has it.
-        guard try isPrepared(xid) else { return }
-        throw ToolError(.timedOut, file: connection.endpoint, "another session still has the XA transaction \(xid)")
-    }
+    func rollBack(_ xid: String) throws(ToolError) { _ = try run("XA ROLLBACK \(xid)", unless: [.unknownXID, .rolledBackXID]) }
 
     /// Whether there are other transactions, and all of them are prepared and without a session. These do not end by themselves.
     func hasOnlyPreparedTransactions() throws(ToolError) -> Bool {

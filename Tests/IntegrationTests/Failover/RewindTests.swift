@@ -129,7 +129,7 @@ extension IntegrationTests {
             let server = try await MySQLServer.start("rewind", options: ["--partial-revokes=ON"])
             try await server.execute(
                 Self.user + Self.tables + """
-                    CREATE DATABASE other; REVOKE SELECT, TRIGGER ON other.* FROM undoing; REVOKE ALL ON mysql.* FROM undoing;
+                    CREATE DATABASE other; REVOKE SELECT, TRIGGER ON other.* FROM undoing; REVOKE SELECT, INSERT ON mysql.* FROM undoing;
                     /*!80030 SET sql_generate_invisible_primary_key = ON */; CREATE TABLE generated_key (n INT);
                     """)
             let before = try await server.tableChecksums("fb")
@@ -159,7 +159,7 @@ extension IntegrationTests {
             try await server.execute(
                 Self.user + Self.tables + """
                     CREATE TABLE plain (n INT) ENGINE = MyISAM; CREATE TABLE documents (id INT PRIMARY KEY, j JSON);
-                    INSERT INTO documents VALUES (1, JSON_ARRAY(b'101'));
+                    CREATE TABLE fixed (b BINARY(2)); INSERT INTO fixed VALUES ('ab'); INSERT INTO documents SELECT 1, JSON_ARRAY(b) FROM fixed;
                     CREATE TABLE child (t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE);
                     CREATE DATABASE other; CREATE TABLE other.t (n INT); REVOKE INSERT ON other.* FROM undoing;
                     """)
@@ -180,7 +180,7 @@ extension IntegrationTests {
                 try await server.execute("XA ROLLBACK 'x\(index)'")
             }
             // A table there could have a foreign key that cascades.
-            try await server.execute("REVOKE ALL ON other.* FROM undoing")
+            try await server.execute("REVOKE SELECT, UPDATE, DELETE, CREATE, DROP, TRIGGER ON other.* FROM undoing")
             try await Surplus(["DELETE FROM nokey LIMIT 1"], at: server).rewind(refusal: "(privilege): GRANT SELECT ON `other`.*")
 
             try await server.execute(MySQLServer.preparing("earlier", "INSERT INTO fb.nokey VALUES (5)"))
