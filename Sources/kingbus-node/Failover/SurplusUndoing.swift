@@ -6,8 +6,8 @@ import MySQLClient
 /// Undoes the transactions that only a former primary has: saves them as binlog files, and runs `flashback --rewind` on the server.
 ///
 /// The undoing is not written to the server's binary log. So the server's GTID set has the same surplus afterwards, and the task can be repeated:
-/// ``UndoProgress`` shows what is undone. The exception is an XA transaction that is prepared again. It gets a GTID of ``ownSource``, which becomes
-/// a new surplus that needs no undoing.
+/// ``UndoProgress`` shows what is undone. The exceptions are XA transactions that are rolled back or prepared again. They get GTIDs of
+/// ``ownSource``, which become a new surplus that needs no undoing.
 struct SurplusUndoing {
     /// The UUID of the transactions that the undoing itself commits.
     static let ownSource = SourceID.rewind
@@ -38,19 +38,18 @@ struct SurplusUndoing {
         try session.run("SET GLOBAL offline_mode = ON")
         let parts = try UndoProgress(session: session).parts()
         let begun = parts.reduce(GTIDSet()) { $0.union($1.gtids) }
-        let known = surplus.union(begun).union(own)
         for part in parts where !part.isUndone {
             guard part.gtids.isSubset(of: surplus) else {
                 throw hold.needsCopy("the undoing of \(part.gtids) was begun there, and cannot be finished", savedAt: nil)
             }
-            try undo(part, SurplusCopy(of: part.gtids, at: target), besides: known)
+            try undo(part, SurplusCopy(of: part.gtids, at: target))
         }
         if case let rest = surplus.subtracting(begun), !rest.isEmpty {
             let part = UndoProgress.Part(number: parts.count + 1, gtids: rest)
             let copy = try SurplusCopy(of: rest, at: target)
             if copy.outline.firstChange != nil {
-                guard parts.isEmpty else { try holdForLaterWrites(part, copy) }
-                try undo(part, copy, besides: known)
+                try check(copy, besides: surplus.union(begun).union(own), isLate: !parts.isEmpty)
+                try undo(part, copy)
             }
         }
         let now = try connect().gtidSet("gtid_executed")
@@ -61,28 +60,25 @@ struct SurplusUndoing {
     /// A new session. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
     private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(at: target) }
 
-    /// Leaves it to a person whether transactions are undone that were written after the undoing had begun. The next run undoes them.
+    /// Checks transactions before their undoing begins. Whatever is written after that is a new surplus, which needs a proof or a person.
     ///
-    /// They are then undone in another order than they were made. That is still exact: each step removes a row only if all its columns are as a change
-    /// left them, and adds the row that was there before. So any order that succeeds leads to the same rows. This does not hold for XA statements.
-    private func holdForLaterWrites(_ part: UndoProgress.Part, _ copy: SurplusCopy) throws(ServerTaskError) -> Never {
-        guard !copy.outline.hasXA else {
-            throw hold.needsCopy("somebody ran XA statements there after the undoing had begun: \(part.gtids)", savedAt: copy.place)
+    /// - Parameters:
+    ///   - known: the transactions that may follow them in the server's binlog.
+    ///   - isLate: whether they were written after the undoing of others had begun. They are then undone in another order than they were made. That
+    ///     is still exact: each step removes a row only if all its columns are as a change left them, and adds the row that was there before. So any
+    ///     order that succeeds leads to the same rows. This does not hold for XA statements.
+    private func check(_ copy: SurplusCopy, besides known: GTIDSet, isLate: Bool) throws(ServerTaskError) {
+        guard !isLate || !copy.outline.hasXA else {
+            throw hold.needsCopy("somebody ran XA statements there after the undoing had begun: \(copy.gtids)", savedAt: copy.place)
         }
-        _ = try writingExclusively { session throws(ServerTaskError) in
-            try UndoProgress(session: session).store(part)
-            return nil
-        }
-        throw hold.wasWritten("\(part.gtids)", savedAt: copy.place)
-    }
-
-    /// - Parameter known: the transactions that may follow the part in the server's binlog.
-    private func undo(_ part: UndoProgress.Part, _ saved: SurplusCopy, besides known: GTIDSet) throws(ServerTaskError) {
-        var copy = saved
         // A later transaction may have written the same values into the same row. Nothing in the rows would show that.
         if let later = try copy.laterChange(besides: known) {
             throw hold.needsCopy("the transaction \(later) came after it there, and may depend on it", savedAt: copy.place)
         }
+    }
+
+    private func undo(_ part: UndoProgress.Part, _ saved: SurplusCopy) throws(ServerTaskError) {
+        var copy = saved
         if !copy.outline.endedXIDs.isEmpty {
             let files = try connect().run("SHOW BINARY LOGS")
             if let xid = try copy.addPreparedXA(from: files.rows.indices.compactMap { files.text(row: $0, column: 0) }) {

@@ -54,7 +54,7 @@ extension IntegrationTests.LongFailover {
         try await servers.leaveSurplus(["UPDATE safe.t SET n = 1"])
         try await servers.waitToHold("db1", because: "Run on the primary: GRANT REPLICATION_APPLIER ON *.* TO `kingbus`@`%`")
         let problems = try await servers.report()["db1"]?.problems ?? []
-        let statements = problems.compactMap { $0.firstMatch(of: /On db1, run: (.*?)\. Then/)?.1 }
+        let statements = problems.compactMap { $0.firstMatch(of: /Run on db1: (.*?)\. Run kingbus-ctl/)?.1 }
         let advice = try #require(statements.first)
         #expect(try await former.value("SELECT @@event_scheduler") == "OFF")
         try await former.execute(String(advice))
@@ -85,7 +85,7 @@ extension IntegrationTests.LongFailover {
         try await former.execute("SET SESSION transaction_read_only = OFF; INSERT INTO safe.equal VALUES (2)")
         servers.link(to: "db1").repair()
         try await servers.restartNodes()
-        try await servers.waitToHold("db1", because: "somebody wrote to it after its undoing had begun")
+        try await servers.waitToHold("db1", because: "may have been reported to clients")
         #expect(try await former.query("SELECT n FROM safe.equal ORDER BY n") == [["1"], ["1"], ["1"], ["2"]])
         try await servers.cluster.control("servers", "rejoin", "db1")
         try await servers.expectEqualServers()

@@ -35,13 +35,6 @@ struct HoldReason {
         hold(cause, place, "\(copy). If you can remove the cause instead, no copy is needed")
     }
 
-    /// Commits do not wait for an ACK during the undoing. So their clients were told that they are done.
-    func wasWritten(_ gtids: String, savedAt place: String) -> ServerTaskError {
-        ServerTaskError(
-            reason: "somebody wrote to it after its undoing had begun, and these commits were reported as done: \(gtids). They are saved "
-                + "\(place). Repeat on the primary what is needed. \(rejoin)", needsPerson: true)
-    }
-
     private func hold(_ cause: String, _ place: String?, _ advice: String) -> ServerTaskError {
         ServerTaskError(
             reason: "what only it has cannot be undone: \(cause). \(place.map { "It is saved \($0). " } ?? "")\(advice)", needsPerson: true)
