@@ -23,7 +23,7 @@ import Testing
         let prepared = "kingbus-node/Replicas/SQL/PreparedStatements"
         let http = "kingbus-node/Admin/AdminServer"
         let operations = "kingbus-node/Admin/Operations"
-        let failover = "Common/Segment/FailoverSettings"
+        let failover = "Common/ClusterState/FailoverSettings"
         return [
             "connections to a node's MySQL port": ["kingbus-node/Replicas/ReplicaRegistry maxConnections"],
             "time to log in there": ["kingbus-node/Replicas/ReplicaConnection loginTimeout"],

@@ -8,6 +8,9 @@ import CZstd
 ///
 /// As with these programs, several compressed files in a row count as one.
 public final class Decompressor {
+    /// The largest window of zstd, as a power of two in bytes: 128 MiB.
+    static let maxWindowLog = 27
+
     private enum Codec {
         /// Allocated, because zlib keeps a pointer to it.
         case gzip(UnsafeMutablePointer<z_stream>)
@@ -31,7 +34,7 @@ public final class Decompressor {
             codec = .gzip(stream)
         case .zstd:
             guard let context = ZSTD_createDCtx() else { fatalError("out of memory") }
-            ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, Int32(TransactionPayloadReader.maxWindowLog))
+            ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, Int32(Self.maxWindowLog))
             codec = .zstd(context)
         default: return nil
         }

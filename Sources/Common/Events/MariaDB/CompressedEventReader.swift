@@ -179,11 +179,3 @@ public struct CompressedEventReader: ~Copyable {
         }
     }
 }
-
-extension EventHeader {
-    /// The type of a row event, or for a compressed row event, its type after decompression; nil for other events.
-    public var rowsType: EventType? {
-        let ordinary = CompressedEventReader.ordinaryType(of: type) ?? type
-        return RowsEvent.action(of: ordinary) == nil ? nil : ordinary
-    }
-}

@@ -19,7 +19,7 @@ import CZstd
 public struct TransactionPayloadReader: ~Copyable {
     /// Largest window of zstd that is accepted, as a power of two in bytes: 128 MiB, which is also MySQL's limit. zstd allocates the whole
     /// window at once, so this limits the memory that a malicious payload can use. MySQL's default compression level needs 2 MiB.
-    public static let maxWindowLog = 27
+    public static let maxWindowLog = Decompressor.maxWindowLog
     /// Longest event that is accepted, in bytes: MySQL's limit for a packet.
     public static let maxEventBytes = 1 << 30
 

@@ -1,20 +1,3 @@
-/// A hash of an entry and of all entries before it. If two logs have the same chain at an entry, they are equal up to there. It is the
-/// first 16 bytes of the SHA-256 of the previous entry's chain and this entry's header.
-public struct Chain: Hashable, Sendable {
-    public static let byteCount = 16
-
-    /// The 16 bytes, as two little-endian halves.
-    public var low: UInt64
-    public var high: UInt64
-
-    public init(low: UInt64, high: UInt64) {
-        self.low = low
-        self.high = high
-    }
-
-    public static let zero = Chain(low: 0, high: 0)
-}
-
 /// The header of a log entry, kept in a binlog file as the body of an IGNORABLE_LOG_EVENT, which every stock tool and replica skips.
 ///
 /// Layout of the body, little-endian (`n` is the length of the upstream file name):
