@@ -19,23 +19,23 @@ import Testing
     /// For each row of the table: where its constants are. Some limits are not a constant of ours.
     private static let rows: [String: [String]] = {
         let sql = "Common/SQL/SQLLimits"
-        let session = "kingbus-node/Replicas/SQL/SessionVariables"
-        let prepared = "kingbus-node/Replicas/SQL/PreparedStatements"
+        let session = "kingbus-node/Serving/SQL/SessionVariables"
+        let prepared = "kingbus-node/Serving/SQL/PreparedStatements"
         let http = "kingbus-node/Admin/AdminServer"
-        let operations = "kingbus-node/Admin/Operations"
+        let operations = "kingbus-node/Node/Operations"
         let failover = "Common/ClusterState/FailoverSettings"
         return [
-            "connections to a node's MySQL port": ["kingbus-node/Replicas/ReplicaRegistry maxConnections"],
-            "time to log in there": ["kingbus-node/Replicas/ReplicaConnection loginTimeout"],
+            "connections to a node's MySQL port": ["kingbus-node/Serving/Connection/ReplicaRegistry maxConnections"],
+            "time to log in there": ["kingbus-node/Serving/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],
-            "wrong passwords of a user from one address before logins take three seconds": ["kingbus-node/Replicas/Logins maxFast"],
+            "wrong passwords of a user from one address before logins take three seconds": ["kingbus-node/Serving/Connection/Logins maxFast"],
             "packet of a client that has not logged in": ["Common/Protocol/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
-            "packet, such as a request for a binlog dump with its GTID set": ["kingbus-node/Replicas/ReplicaConnection maxCommandBytes"],
+            "packet, such as a request for a binlog dump with its GTID set": ["kingbus-node/Serving/Connection/ReplicaConnection maxCommandBytes"],
             "SQL statement": ["\(sql) maxStatementBytes"],
             "parts of a statement": ["\(sql) maxTokens", "\(sql) maxOperators", "\(sql) maxNesting"],
             "columns of a SELECT": ["\(sql) maxColumns"],
             "text that a statement reads and makes": ["\(sql) maxWorkBytes"],
-            "pattern of LIKE": ["kingbus-node/Replicas/SQL/LikePattern maxCharacters"],
+            "pattern of LIKE": ["kingbus-node/Serving/SQL/LikePattern maxCharacters"],
             "user variables of a connection": ["\(session) maxUserVariables", "\(session) maxUserVariableBytes"],
             "prepared statements of a connection": ["\(prepared) maxCount", "\(prepared) maxTextBytes"],
             "connections to a node's admin port": ["\(http) maxConnections"],
