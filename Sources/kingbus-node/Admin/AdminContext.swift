@@ -7,7 +7,7 @@ struct AdminContext: RequestContext {
     /// The client's IP address; nil if it is not known.
     let address: String?
     /// The token that allows the request.
-    var token = AdminTokens.Kind.none
+    var token = ChangeOrigin.Token.none
 
     init(source: ApplicationRequestContextSource) {
         coreContext = CoreRequestContextStorage(source: source)

@@ -76,3 +76,11 @@ struct ErrorMiddleware: RouterMiddleware {
         }
     }
 }
+
+extension AdminError {
+    /// A password that a client has sent cannot be stored.
+    static func notEncrypted(_ error: SetupError) -> AdminError {
+        AdminError(
+            .internalServerError, code: "secret", message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
+    }
+}

@@ -31,11 +31,6 @@ struct AdminToken: Sendable, CustomStringConvertible {
 
 /// The full token allows everything, the read token everything that changes nothing. Without any token, every client may do everything.
 struct AdminTokens: Sendable {
-    /// The token that a request came with.
-    enum Kind: String, Codable, Sendable {
-        case none, read, full
-    }
-
     var full: AdminToken?
     var read: AdminToken?
 
@@ -44,29 +39,13 @@ struct AdminTokens: Sendable {
         self.read = read
     }
 
-    /// The tokens in the files that the configuration names.
-    ///
-    /// - Throws: ``SetupError`` if a file contains no token.
-    init(_ configuration: NodeConfiguration) throws(SetupError) {
-        full = try Self.token(configuration.adminToken, "admin-token-file")
-        read = try Self.token(configuration.adminReadToken, "admin-read-token-file")
-    }
-
-    private static func token(_ secret: SecretBytes?, _ option: String) throws(SetupError) -> AdminToken? {
-        guard let secret else { return nil }
-        guard let token = AdminToken(secret.withBytes { Array($0) }) else {
-            throw SetupError("the file of --\(option) has no token: one line of visible ASCII characters")
-        }
-        return token
-    }
-
     /// Whether no client needs a token.
     var isEmpty: Bool { full == nil && read == nil }
 
     /// - Parameter authorization: the request's `Authorization` header.
     /// - Returns: the token that allows the request.
     /// - Throws: 401 without a known token, 403 with one that does not allow the request.
-    func authorize(_ authorization: String?, isChange: Bool) throws(AdminError) -> Kind {
+    func authorize(_ authorization: String?, isChange: Bool) throws(AdminError) -> ChangeOrigin.Token {
         guard !isEmpty else { return .none }
         guard let token = Self.bearerToken(authorization) else {
             throw Self.unauthorized("this node's API needs a token", "send it as Authorization: Bearer TOKEN (kingbus-ctl: --token-file)")

@@ -50,26 +50,3 @@ final class ClusterReports: Sendable {
         return support
     }
 }
-
-/// The feature levels that the members of a cluster support, as far as a leader knows.
-struct LevelSupport: Sendable {
-    /// The leader's term. Reports from an older term do not count, because a member may have changed its release since.
-    let term: UInt64
-    private var levels: [MemberID: FeatureLevel]
-
-    /// - Parameter leader: the member that runs this build.
-    init(term: UInt64, leader: MemberID) {
-        self.term = term
-        levels = [leader: .supported]
-    }
-
-    /// Adds the level that a member has reported in `term`.
-    mutating func note(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {
-        if term == self.term { levels[member] = level }
-    }
-
-    /// The highest level that all members support; level 1 if one of them has not reported.
-    func highest(for membership: Membership) -> FeatureLevel {
-        membership.members.map { levels[memberID($0)] ?? .one }.min() ?? .one
-    }
-}

@@ -4,7 +4,7 @@ import NIOCore
 import Raft
 
 /// The cluster as one node sees it, from its own state and the other members' reports.
-struct ClusterView: Sendable {
+struct ClusterView: PrimaryWitnesses, Sendable {
     /// The report that this node would send now.
     var own: ClusterReport
     var membership: Membership

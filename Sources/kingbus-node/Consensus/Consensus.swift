@@ -81,6 +81,21 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
     /// This node's role in the cluster. Any thread may read it.
     var currentRole: Role { role.withLock { $0 } }
 
+    /// This node's id as a member. Read it on the loop.
+    var id: MemberID { raft.id }
+
+    /// The current term. Read it on the loop.
+    var term: UInt64 { raft.term }
+
+    /// The leader of the current term; nil if none is known. Read it on the loop.
+    var leader: MemberID? { raft.leader }
+
+    /// Whether this leader is transferring leadership. Read it on the loop.
+    var isTransferring: Bool { raft.isTransferring }
+
+    /// The state after the last entry of the log, committed or not. Read it on the loop.
+    var latestState: LogState { factory.state }
+
     // MARK: - Life
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.

@@ -46,7 +46,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     private let tools: ServerTools
     /// The address at which replicas connect to this node.
     private let address: HostPort?
-    private var cluster: (@Sendable () -> ClusterView)?
+    private var cluster: (@Sendable () -> any PrimaryWitnesses)?
     private var onChange: @Sendable () -> Void = {}
     private let logger: Logger
     private let monitor = Monitor()
@@ -106,7 +106,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     /// - Parameters:
     ///   - cluster: returns what the members report.
     ///   - onChange: called on any thread if ``report`` may have changed.
-    func start(cluster: @escaping @Sendable () -> ClusterView, onChange: @escaping @Sendable () -> Void) {
+    func start(cluster: @escaping @Sendable () -> any PrimaryWitnesses, onChange: @escaping @Sendable () -> Void) {
         self.cluster = cluster
         self.onChange = onChange
         settingsChanged(committed.snapshot.state.settings.failover)
@@ -148,7 +148,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         guard let url = try? MySQLURL(parsing: server.url) else { return nil }
         var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools)
         guard !server.sealedPassword.isEmpty else { return target }
-        guard let password = try? sealer.open(server.sealedPassword, label: Upstream.passwordLabel) else { return nil }
+        guard let password = try? sealer.open(server.sealedPassword, label: Sealer.serverPasswordLabel) else { return nil }
         target.password = SecretBytes(password)
         return target
     }
@@ -291,7 +291,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         let promise = consensus.makeOutcomePromise()
         consensus.loop.execute { [self, origin = ChangeOrigin.current] in
             ChangeOrigin.$current.withValue(origin) {
-                do { try propose(term: consensus.raft.term, completion: { promise.succeed($0) }, change) } catch { promise.fail(error) }
+                do { try propose(term: consensus.term, completion: { promise.succeed($0) }, change) } catch { promise.fail(error) }
             }
         }
         let outcome = try await promise.futureResult.get()
@@ -306,14 +306,14 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     private func propose(
         term: UInt64, completion: @escaping @Sendable (Consensus.Outcome) -> Void, _ change: (inout ClusterSettings) -> Bool
     ) throws {
-        guard consensus.raft.term == term else { return completion(.rejected) }
+        guard consensus.term == term else { return completion(.rejected) }
         func apply(_ settings: inout ClusterSettings) throws {
             let last = settings.failover.primary
             guard change(&settings) else { throw Outdated() }
             guard let step = settings.failover.primary, step != last else { return }
             monitor.locked { shared.ownStep = (step, term) }
         }
-        var next = consensus.factory.state.settings
+        var next = consensus.latestState.settings
         let wasStarted = next.upstream.isStarted
         do {
             guard change(&next) else { throw Outdated() }

@@ -34,7 +34,7 @@ extension Node {
     func answerMembership(of member: MemberID) async -> [UInt8] {
         let answer = consensus.loop.flatSubmit { [consensus] in
             let known = consensus.membership(of: member)
-            guard !known.isMember, consensus.raft.leader != nil else { return consensus.loop.makeSucceededFuture(known) }
+            guard !known.isMember, consensus.leader != nil else { return consensus.loop.makeSucceededFuture(known) }
             let promise = consensus.loop.makePromise(of: MembershipCheck.self)
             consensus.catchUp(timeout: 1) { isCurrent in
                 var check = consensus.membership(of: member)

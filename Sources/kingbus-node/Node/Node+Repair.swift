@@ -45,7 +45,7 @@ extension Node {
         let sound = voters.filter { memberID($0) != memberID(identity) && view.isSound($0) }
         let isSpared = 2 * sound.count > voters.count
         consensus.setMayVote(!isSpared)
-        guard isSpared, consensus.currentRole.isLeader, !consensus.raft.isTransferring,
+        guard isSpared, consensus.currentRole.isLeader, !consensus.isTransferring,
             let target = sound.first(where: consensus.hasCaughtUp),
             nextHandOver.withLock({ next in
                 guard .now() >= next else { return false }
@@ -56,21 +56,5 @@ extension Node {
         logger.notice("leadership goes to \(target.name): a file of this node's log is damaged")
         // This fails if this node no longer leads. Then nothing has to be transferred.
         try? consensus.transferLeadership(to: memberID(target)) { _ in }
-    }
-}
-
-extension AlertAnswer {
-    /// The code of an alert about a damaged file of the log.
-    static let segmentDamaged = "segment_damaged"
-
-    init(_ damage: SegmentDamage, directory: String, isAlone: Bool) {
-        let reason = damage.reason.map { ": \($0)" } ?? ", as was found before this start"
-        let obstacle = damage.obstacle.map { "; \($0)" } ?? ""
-        self.init(
-            code: Self.segmentDamaged, message: "\(damage.path) is damaged\(reason)\(obstacle)",
-            hint: isAlone
-                ? "Everything else is served. Stop the node, put the file back from a backup, and start it; or begin with an empty data "
-                    + "directory, if the upstream still has all that the replicas need."
-                : "Another member's copy takes its place by itself; until then the others vote and lead without this node if they can.")
     }
 }

@@ -42,26 +42,3 @@ extension Node {
         consensus.loop.execute { [consensus, sealer] in consensus.sealAgain(with: sealer, for: view.membership) }
     }
 }
-
-extension Consensus {
-    /// Encrypts all passwords in the log with the first secret of the secret file, if this node leads.
-    ///
-    /// - Parameter members: those that have this secret. If there are others now, nothing is changed.
-    fileprivate func sealAgain(with sealer: Sealer, for members: Membership) {
-        loop.preconditionInEventLoop()
-        guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.membership == members else { return }
-        var settings = factory.state.settings
-        do throws(SetupError) {
-            // What is in the log already, committed or not, is not proposed again.
-            guard try sealer.sealAgain(&settings) else { return }
-        } catch { return logger.error("the passwords in the log cannot be encrypted with the new secret: \(error)") }
-        append(settings) { [logger, isLost = sealer.report.lacksClusterSecret] outcome in
-            guard case .committed = outcome else { return }
-            logger.notice(
-                isLost
-                    ? "from now on, passwords are encrypted with the secret in the secret file, because no node has the former one"
-                    : "the passwords in the log are encrypted again, with the secret in the first line of the secret file")
-        }
-        pump()
-    }
-}

@@ -13,9 +13,6 @@ import UnixSignals
 
 /// A running node. Creates its parts, connects them, and shuts them down in order.
 final class Node: AdminBackend, Sendable {
-    /// The version that clients see until an upstream's is known.
-    static let defaultServerVersion = LogState.syntheticServerVersion
-
     let configuration: NodeConfiguration
     /// Reads the options, the environment and the configuration file again.
     let reread: @Sendable () throws -> NodeConfiguration
@@ -94,9 +91,9 @@ final class Node: AdminBackend, Sendable {
         peers = start.peers
         self.ports = ports
         var options = Options()
-        options.heartbeatTicks = Self.ticksPerHeartbeat
+        options.heartbeatTicks = NodeConfiguration.ticksPerHeartbeat
         options.electionTimeoutTicks = max(
-            2 * Self.ticksPerHeartbeat, Int(configuration.electionTimeoutNanoseconds / configuration.tickNanoseconds))
+            2 * NodeConfiguration.ticksPerHeartbeat, Int(configuration.electionTimeoutNanoseconds / configuration.tickNanoseconds))
         let raft = try Raft(
             log: log, committedState: committedState, lastIndex: state.index, termRuns: start.termRuns, hardState: start.hardState,
             options: options)
@@ -128,9 +125,6 @@ final class Node: AdminBackend, Sendable {
         identity = recovered.identity
     }
 
-    /// The more ticks there are, the less often two candidates draw the same election timeout.
-    static let ticksPerHeartbeat = 4
-
     /// The shortest time for which replicas stay connected to a node without a leader. It is longer than an election.
     private static let leaderlessPatience = TimeAmount.seconds(5)
 
@@ -161,7 +155,7 @@ final class Node: AdminBackend, Sendable {
     private static func makeHandshake(_ configuration: NodeConfiguration) throws -> ServerHandshake.Configuration {
         do {
             return try ServerHandshake.Configuration(
-                serverVersion: defaultServerVersion, offersTLS: true, requiresTLS: configuration.mysqlRequiresTLS,
+                serverVersion: LogState.syntheticServerVersion, offersTLS: true, requiresTLS: configuration.mysqlRequiresTLS,
                 requiresCertificate: configuration.mysqlAuthority != nil)
         } catch { throw SetupError("no keys can be made: \(error)") }
     }
@@ -277,7 +271,7 @@ final class Node: AdminBackend, Sendable {
         reportRole()
         consensus.loop.execute { [self] in
             judgeVote()
-            consensus.raiseFeatureLevel(reports.levelSupport(term: consensus.raft.term, leader: consensus.raft.id))
+            consensus.raiseFeatureLevel(reports.levelSupport(term: consensus.term, leader: consensus.id))
         }
         checkMembership()
         sendReplicasOn()

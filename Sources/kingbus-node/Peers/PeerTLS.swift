@@ -9,10 +9,6 @@ struct PeerTLS: Sendable {
     let client: NIOSSLContext
     let server: NIOSSLContext
 
-    init(_ files: NodeConfiguration.PeerTLSFiles) throws {
-        try self.init(certificate: files.certificate, key: files.key, authority: files.authority)
-    }
-
     /// - Parameters: paths of PEM files: the node's certificate with its chain, its key, and the CA's certificates.
     /// - Throws: `SetupError` with the option to correct.
     init(certificate: String, key: String, authority: String) throws {

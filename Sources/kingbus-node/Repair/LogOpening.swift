@@ -45,7 +45,7 @@ struct LogOpening: Sendable {
             }
             logger.error("the log is damaged, and the other members are asked for a copy: \(damage.error)")
             phase.set(.repairing)
-            guard try await NodeStart.untilToldToStop({ try await repair(damage) }) != nil else { return nil }
+            guard try await untilToldToStop({ try await repair(damage) }) != nil else { return nil }
             phase.set(.opening)
         }
     }
@@ -75,7 +75,7 @@ struct LogOpening: Sendable {
     // MARK: - Repairing
 
     private func repair(_ damage: LogDamage) async throws {
-        let local = NodeStart.local(configuration, damage.identity, damage.state.clusterID, .unopened)
+        let local = Peers.Local(configuration, damage.identity, damage.state.clusterID, .unopened)
         let tls = try configuration.peerTLS.map { try PeerTLS($0) }
         let peers = Peers(
             listen: configuration.peerListen, tls: tls, local: local, catalog: damage.catalog, spoolDirectory: "",

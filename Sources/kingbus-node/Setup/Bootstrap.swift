@@ -51,7 +51,7 @@ enum Bootstrap {
             settings.upstream.urls = configuration.upstreamURLs
             settings.upstream.version += 1
             if let password = configuration.upstreamPassword {
-                settings.upstream.sealedPassword = try sealer.seal(password.withBytes { Array($0) }, label: Upstream.passwordLabel)
+                settings.upstream.sealedPassword = try sealer.seal(password.withBytes { Array($0) }, label: Sealer.serverPasswordLabel)
             }
         }
         if settings.users.isEmpty, let user = configuration.replicaUser {

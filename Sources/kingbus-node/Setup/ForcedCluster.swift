@@ -64,7 +64,7 @@ struct ForcedCluster: Sendable {
         guard !members.isEmpty else { return [] }
         let peers = Peers(
             listen: configuration.peerListen, tls: try configuration.peerTLS.map { try PeerTLS($0) },
-            local: NodeStart.local(configuration, log.recovered.identity, clusterID, PeerRun(log)), catalog: log.catalog,
+            local: Peers.Local(configuration, log.recovered.identity, clusterID, PeerRun(log)), catalog: log.catalog,
             spoolDirectory: log.spoolDirectory, group: MultiThreadedEventLoopGroup.singleton, logger: logger, takesPart: false)
         let (running, refusal) = await withTaskGroup(of: (member: Common.Member, refusal: PeerError?)?.self) { group in
             for member in members {

@@ -124,7 +124,7 @@ actor Formation {
 
     /// From now on, this node reports the cluster that it belongs to. Other nodes must not take it for an empty one.
     private func begin(_ state: LogState) {
-        let local = NodeStart.local(configuration, log.recovered.identity, state.clusterID, PeerRun(log))
+        let local = Peers.Local(configuration, log.recovered.identity, state.clusterID, PeerRun(log))
         peers.setLocal(local, members: state.membership.members)
     }
 

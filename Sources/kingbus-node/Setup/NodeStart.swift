@@ -4,7 +4,6 @@ import Logging
 import NIOCore
 import NIOPosix
 import ToolArguments
-import UnixSignals
 
 /// Everything that a node needs to run: a log that belongs to a cluster, and connections to the other members.
 struct NodeStart {
@@ -47,7 +46,7 @@ struct NodeStart {
 
         // Use one thread for all steps of a commit: to wake up another thread takes longer than the steps themselves.
         let core = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        var own = local(configuration, recovered.identity, recovered.state?.clusterID, PeerRun(log))
+        var own = Peers.Local(configuration, recovered.identity, recovered.state?.clusterID, PeerRun(log))
         own.formerMembers = Set(recovered.formerMembers.map { PeerIdentity(name: $0.name, incarnation: $0.incarnation) })
         let peers = Peers(
             listen: configuration.peerListen, tls: try configuration.peerTLS.map { try PeerTLS($0) }, local: own, catalog: log.catalog,
@@ -92,29 +91,5 @@ struct NodeStart {
             configuration: configuration, log: log, sealer: sealer, peers: peers, core: core, state: state,
             termRuns: firstSegment.startState.termRunsBefore + state.segment.termRuns, hardState: StoredHardState(term: state.term),
             isNew: true)
-    }
-
-    /// This node's identity, as other nodes get it. A nil cluster means that its log is empty.
-    static func local(
-        _ configuration: NodeConfiguration, _ identity: MemberIdentity, _ clusterID: SourceID?, _ run: PeerRun
-    ) -> Peers.Local {
-        Peers.Local(
-            name: identity.name, incarnation: identity.incarnation, clusterID: clusterID,
-            initialCluster: configuration.initialCluster.map(String.init(describing:)) ?? "", peer: "\(configuration.peerAdvertise)",
-            mysql: "\(configuration.mysqlAdvertise)", admin: "\(configuration.adminAdvertise)",
-            segmentSize: configuration.segmentSize ?? NodeConfiguration.defaultSegmentSize, run: run)
-    }
-
-    /// - Returns: nil if SIGTERM or SIGINT came first.
-    static func untilToldToStop<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result? {
-        try await withThrowingTaskGroup(of: Result?.self) { group in
-            group.addTask { try await body() }
-            group.addTask {
-                for await _ in await UnixSignalsSequence(trapping: .sigterm, .sigint) { break }
-                return nil
-            }
-            defer { group.cancelAll() }
-            return try await group.next() ?? nil
-        }
     }
 }

@@ -19,7 +19,7 @@ extension Upstream {
         guard settings.urls.indices.contains(candidate) else { throw CodecError(.invalid, at: 0, "the upstream's URLs have changed") }
         let url = try MySQLURL(parsing: settings.urls[candidate])
         guard !settings.sealedPassword.isEmpty else { return makeTarget(url, SecretBytes([])) }
-        return makeTarget(url, SecretBytes(try sealer.open(settings.sealedPassword, label: Self.passwordLabel)))
+        return makeTarget(url, SecretBytes(try sealer.open(settings.sealedPassword, label: Sealer.serverPasswordLabel)))
     }
 
     func makeTarget(_ url: MySQLURL, _ password: SecretBytes) -> Target {

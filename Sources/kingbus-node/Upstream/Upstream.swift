@@ -398,7 +398,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         }
         // The dump of a leader that stood still ends in this way as soon as the next leader connects. That is not a fault.
         guard failure.code == UpstreamFailure.sameUUIDCode else { return report(true) }
-        confirmLeadership(consensus.raft.term, report)
+        confirmLeadership(consensus.term, report)
     }
 
     /// Bars a server: Kingbus does not pull from it until a person allows it, even if it looks healthy again.
@@ -437,7 +437,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
 
     /// Changes what is stored in the log about servers, if all members can read the change.
     private func remember(_ change: @escaping @Sendable (inout UpstreamSettings) -> Void) {
-        let current = consensus.factory.state.settings
+        let current = consensus.latestState.settings
         var next = current
         change(&next.upstream)
         guard current.featureLevel >= .two, next != current else { return }
@@ -488,8 +488,6 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             undone: state.settings.failover.undone, acceptedLoss: settings.acceptedLoss
         )
     }
-
-    static let passwordLabel = "upstream-password"
 }
 
 extension UpstreamSettings {

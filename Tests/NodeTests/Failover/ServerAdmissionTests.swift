@@ -110,7 +110,7 @@ import Testing
     @Test func `a stored password is only used for the server that it was meant for`() throws {
         func password(of admission: ServerAdmission) throws -> String {
             let sealed = admission.server.sealedPassword
-            return sealed.isEmpty ? "" : String(decoding: try Self.sealer.open(sealed, label: Upstream.passwordLabel), as: UTF8.self)
+            return sealed.isEmpty ? "" : String(decoding: try Self.sealer.open(sealed, label: Sealer.serverPasswordLabel), as: UTF8.self)
         }
         var settings = Self.settings()
         let first = try admission("db2", password: "one", to: settings)

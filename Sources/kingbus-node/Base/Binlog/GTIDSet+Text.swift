@@ -1,8 +1,11 @@
 import Common
 
 extension GTIDSet {
+    /// The longest part of a set in one line of the log.
+    static let maxLoggedBytes = 1 << 10
+
     /// The set as text for a message, without the end of a long one.
-    var brief: String { text(upTo: MySQLService.maxLoggedBytes) }
+    var brief: String { text(upTo: Self.maxLoggedBytes) }
 
     /// The set as text, cut after `maxBytes` and then ended by "…".
     ///

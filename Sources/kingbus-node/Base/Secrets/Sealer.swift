@@ -1,6 +1,5 @@
 import CLibcrypto
 import Common
-import HTTPTypes
 import Synchronization
 
 /// Encrypts and decrypts the passwords in the log with the secrets of the secret file.
@@ -10,6 +9,8 @@ import Synchronization
 /// line of the file on all members. The leader then seals everything again: ``sealAgain(_:)``.
 final class Sealer: Sendable {
     static let keyBytes = SecretKey.byteCount
+    /// The label of the passwords for MySQL servers.
+    static let serverPasswordLabel = "upstream-password"
     private static let checkLabel = "key-check"
     /// The text that is sealed as the key check.
     private static let checkText = Array("kingbus".utf8)
@@ -144,19 +145,11 @@ final class Sealer: Sendable {
     }
 }
 
-extension AdminError {
-    /// A password that a client has sent cannot be stored.
-    static func notEncrypted(_ error: SetupError) -> AdminError {
-        AdminError(
-            .internalServerError, code: "secret", message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
-    }
-}
-
 extension ClusterSettings.PasswordOwner {
     /// The label keeps one user's password from being used for another user.
     var label: String {
         switch self {
-        case .upstream, .server: Upstream.passwordLabel
+        case .upstream, .server: Sealer.serverPasswordLabel
         case .user(let name), .formerly(let name): "user:" + name
         }
     }

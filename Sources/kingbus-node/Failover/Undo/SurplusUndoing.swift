@@ -157,17 +157,3 @@ struct SurplusUndoing {
         throw ServerTaskError(reason: "the undoing was interrupted")
     }
 }
-
-/// The tools that tasks at servers need.
-struct ServerTools: Sendable {
-    /// The folder for copies of the transactions that were undone at a former primary: an absolute path.
-    var folder: String
-    /// The name of the node with this folder. Another node may lead when a person reads about it.
-    var node = ""
-    var logger: Logger
-    /// Ends a task early, because the node stops.
-    var stopper = Stopper()
-
-    /// Completes "it is saved …".
-    func place(of path: String) -> String { "on the node \(node) in \(path)" }
-}

@@ -109,7 +109,7 @@ extension Node {
         let (last, earlier) = (try Self.set(content.gtidSet, "gtid_set"), try Self.set(content.earlierGTIDSet, "earlier_gtid_set"))
         try await propose { consensus, completion in
             // Transactions of the former primary are not stored any more. So the log will never get those that it lacks now.
-            let log = consensus.factory.state.executed
+            let log = consensus.latestState.executed
             try consensus.changeSettings(
                 { try $0.trim(name, to: last.subtracting(log), earlier: earlier.subtracting(log)) }, completion: completion)
         }

@@ -30,7 +30,7 @@ extension Node {
 
     func stopUpstream() async throws(AdminError) -> UpstreamAnswer {
         try await propose { consensus, completion in
-            let settings = consensus.factory.state.settings
+            let settings = consensus.latestState.settings
             try settings.checkPrimaryIsOpen()
             guard settings.upstream.isStarted else { return try consensus.changeSettings({ _ in }, completion: completion) }
             // Events that the server still sends must not be stored after this entry. If the primary is closed next, they would be stored after that,
@@ -99,7 +99,7 @@ extension Node {
                 try? await Task.sleep(for: .milliseconds(20))
             }
         }
-        logger.change("skipped transactions", to: missing.text(upTo: MySQLService.maxLoggedBytes))
+        logger.change("skipped transactions", to: missing.text(upTo: GTIDSet.maxLoggedBytes))
         upstream.tryAgain()
         return upstreamAnswer()
     }

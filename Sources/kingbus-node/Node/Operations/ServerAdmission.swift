@@ -50,7 +50,7 @@ struct ServerAdmission: Sendable {
             } else if settings.upstream.urls.contains(url.withoutPassword) {
                 sealed = settings.upstream.sealedPassword
             }
-            password = (try? sealer.open(sealed, label: Upstream.passwordLabel)) ?? []
+            password = (try? sealer.open(sealed, label: Sealer.serverPasswordLabel)) ?? []
         }
         self.known = known
         self.url = url

@@ -43,7 +43,7 @@ struct UpstreamReplacement: Sendable {
 
     private var urls: [String] { servers.map(\.withoutPassword) }
 
-    private func open(_ stored: UpstreamSettings) -> [UInt8]? { try? sealer.open(stored.sealedPassword, label: Upstream.passwordLabel) }
+    private func open(_ stored: UpstreamSettings) -> [UInt8]? { try? sealer.open(stored.sealedPassword, label: Sealer.serverPasswordLabel) }
 
     /// Whether it replaces these settings. If not, it is refused later, or was made already.
     func isFor(_ stored: UpstreamSettings) -> Bool { version ?? stored.version == stored.version }
@@ -109,7 +109,7 @@ extension Sealer {
         guard password.count <= Self.maxPasswordBytes else {
             throw .badRequest("the password is longer than \(Self.maxPasswordBytes) bytes")
         }
-        do { return try seal(password, label: Upstream.passwordLabel) } catch {
+        do { return try seal(password, label: Sealer.serverPasswordLabel) } catch {
             throw .notEncrypted(error)
         }
     }

@@ -32,8 +32,6 @@ final class MySQLService: Sendable {
     private let isolation = Mutex(Isolation())
     private static let maxSentOn = 8
     private let source = Mutex<(@Sendable () -> SourceFacts?)?>(nil)
-    /// The longest part of a replica's GTID set in one line of the log.
-    static let maxLoggedBytes = 1 << 10
     /// The longest part of a statement in the process list.
     private static let maxShownStatementBytes = 1 << 10
 
@@ -116,7 +114,7 @@ final class MySQLService: Sendable {
                 guard !errant.isEmpty else { return }
                 logger.warning(
                     "a replica holds transactions that the cluster does not have: they were written on the replica, or on a server that was lost",
-                    metadata: ["address": "\(address)", "gtids": "\(errant.text(upTo: Self.maxLoggedBytes))"])
+                    metadata: ["address": "\(address)", "gtids": "\(errant.text(upTo: GTIDSet.maxLoggedBytes))"])
             }
         }
     }
@@ -130,7 +128,7 @@ final class MySQLService: Sendable {
 
     private func shownVersion(_ state: LogState) -> String {
         if let format = try? FormatDescriptionEvent(decoding: state.formatDescription.span.bytes) { return format.serverVersion }
-        return handshake.withLock { $0?.serverVersion } ?? Node.defaultServerVersion
+        return handshake.withLock { $0?.serverVersion } ?? LogState.syntheticServerVersion
     }
 
     var version: AdvertisedVersion { AdvertisedVersion(shownVersion(committed.snapshot.state)) }

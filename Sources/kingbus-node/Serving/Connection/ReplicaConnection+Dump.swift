@@ -72,7 +72,7 @@ extension ReplicaConnection {
     private func refuse(_ request: ReplicaRequest, _ failure: DumpFailure, _ context: ChannelHandlerContext) {
         var metadata = client.metadata
         metadata["error"] = "\(failure)"
-        if !failure.missing.isEmpty { metadata["missing"] = "\(failure.missing.text(upTo: MySQLService.maxLoggedBytes))" }
+        if !failure.missing.isEmpty { metadata["missing"] = "\(failure.missing.text(upTo: GTIDSet.maxLoggedBytes))" }
         let isNew = service.noteRefusal(of: request, from: client, because: failure)
         if isNew { service.logger.notice("a dump was refused", metadata: metadata) }
         sendError(failure.packet, context)

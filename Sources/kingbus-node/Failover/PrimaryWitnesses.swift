@@ -1,0 +1,12 @@
+import Common
+
+/// What the members of the cluster have seen of the primary. The leader does not rely on its own connection alone.
+protocol PrimaryWitnesses: Sendable {
+    /// Whether a majority of the voters gets no sign of life from a server, and no voter that can be reached gets one.
+    func isSilent(_ server: String) -> Bool
+
+    /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
+    ///
+    /// - Parameter log: every committed transaction.
+    func doubt(about primary: String, log: GTIDSet) -> String?
+}
