@@ -81,6 +81,9 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
     /// This node's role in the cluster. Any thread may read it.
     var currentRole: Role { role.withLock { $0 } }
 
+    /// Whether this node leads or knows a leader. Any thread may read it.
+    var hasLeader: Bool { currentRole.leader != nil }
+
     /// This node's id as a member. Read it on the loop.
     var id: MemberID { raft.id }
 

@@ -9,7 +9,7 @@ extension Node {
             let next = try reread()
             let credentials = try PortCredentials(next)
             let nextCertificates = try next.certificates()
-            try CertificateDates.check(nextCertificates, inUse: certificates.value, at: Int64(UnixTime.now.seconds))
+            try CertificateDates.check(nextCertificates, inUse: observer.certificates.value, at: Int64(UnixTime.now.seconds))
             guard !credentials.tokens.isEmpty || admin.tokens.value.isEmpty else {
                 throw SetupError("without a token, every client that reaches the admin port could use it; restart the node to allow that")
             }
@@ -23,9 +23,9 @@ extension Node {
             if let adminTLS = credentials.adminTLS { admin.certificate.set(adminTLS) }
             if let mysqlTLS = credentials.mysqlTLS { mysql.tls.set(mysqlTLS) }
             if let peerTLS = credentials.peerTLS, peers.tls != nil { peers.setTLS(peerTLS) }
-            certificates.set(nextCertificates)
+            observer.certificates.set(nextCertificates)
             if let secrets {
-                replaceSecrets(with: secrets)
+                secretRotation.replaceSecrets(with: secrets)
             } else {
                 logger.warning("the secret file \(next.secretFile) cannot be read again; this process keeps its secrets in memory")
             }

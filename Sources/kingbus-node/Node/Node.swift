@@ -28,29 +28,18 @@ final class Node: AdminBackend, Sendable {
     let repair: Repair
     let identity: MemberIdentity
     let peers: Peers
-    /// The last reports of the other members.
-    let reports = ClusterReports()
+    let observer: ClusterObserver
+    let proposer: SettingsProposer
+    let membership: MembershipMonitor
+    let secretRotation: SecretRotation
+    let purger: Purger
+    private let leadership: LeadershipPolicy
+    private let seeder: Seeder
     /// Runs consensus, the upstream and the peers, on one thread.
     private let core: MultiThreadedEventLoopGroup
     private let ports: NodePorts
-    /// Whether this process has stored the upstream and the user of its options in the log.
-    private let isSeeded = Mutex(false)
-    /// Whether the options that the cluster's settings override were logged.
-    private let hasComparedFlags = Mutex(false)
-    let leaderPreference = Mutex(LeaderPreference())
-    /// The earliest time for the next transfer of leadership because of a damaged log file.
-    let nextHandOver = Mutex(NIODeadline.distantPast)
-    let pullWatch = Mutex(PullWatch(at: .now()))
-    /// The last time at which this node led or knew a leader.
-    private let leaderSeen = Mutex(NIODeadline.now())
-    /// See ``isRemoved``.
-    let isRemovalConfirmed = Mutex(false)
     /// Seconds since 1970.
     let startTime = UnixTime.now.seconds
-    /// The certificates that the options name.
-    let certificates: Reloadable<[CertificateDates]>
-    /// The last alerts about the secret files that were logged.
-    let loggedSecretAlerts = Reloadable<[AlertAnswer]>([])
     /// Nil until the node runs.
     private let reporter: Reloadable<Reporter?>
     /// Nil until the node runs.
@@ -77,7 +66,6 @@ final class Node: AdminBackend, Sendable {
     ) throws {
         let (configuration, log, sealer, state) = (start.configuration, start.log, start.sealer, start.state)
         let recovered = log.recovered
-        isSeeded.withLock { $0 = start.isNew }
         sealer.follow(state.settings)
         guard let firstSegment = log.catalog.segments().first else { throw SetupError("the log in \(log.directory) has no segment") }
         let committedState = recovered.committedState ?? firstSegment.startState
@@ -109,7 +97,6 @@ final class Node: AdminBackend, Sendable {
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
-        certificates = Reloadable((try? configuration.certificates()) ?? [])
         diskGuard = DiskGuard(
             // This thread never uses the disk. Otherwise it would hang together with the threads that it watches.
             log: log, minimum: configuration.minimumFree, needed: { upstream.status.neededBytes },
@@ -123,10 +110,25 @@ final class Node: AdminBackend, Sendable {
         self.sealer = sealer
         self.logger = logger
         identity = recovered.identity
-    }
 
-    /// The shortest time for which replicas stay connected to a node without a leader. It is longer than an election.
-    private static let leaderlessPatience = TimeAmount.seconds(5)
+        observer = ClusterObserver(
+            configuration: configuration, identity: identity, log: log, sealer: sealer, consensus: consensus, peers: peers,
+            upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard, repair: repair,
+            certificates: Reloadable((try? configuration.certificates()) ?? []))
+        proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
+        membership = MembershipMonitor(
+            identity: identity, consensus: consensus, peers: peers, mysql: mysql,
+            electionTimeout: .nanoseconds(configuration.electionTimeoutNanoseconds), logger: logger)
+        secretRotation = SecretRotation(
+            sealer: sealer, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, observer: observer, logger: logger)
+        purger = Purger(
+            log: log, consensus: consensus, peers: peers, mysql: mysql, diskGuard: diskGuard, observer: observer, proposer: proposer,
+            logger: logger)
+        leadership = LeadershipPolicy(
+            identity: identity, consensus: consensus, upstream: upstream, failover: failover, repair: repair, observer: observer,
+            logger: logger)
+        seeder = Seeder(isSeeded: start.isNew, configuration: configuration, consensus: consensus, sealer: sealer, logger: logger)
+    }
 
     /// The longest time that a stopping node waits until readers have the rest of their transaction.
     private static let readersDeadline = TimeAmount.seconds(10)
@@ -163,7 +165,7 @@ final class Node: AdminBackend, Sendable {
     // MARK: - Life
 
     private func run() async throws {
-        for alert in certificates.value.compactMap({ $0.alert(at: Int64(startTime)) }) {
+        for alert in observer.certificates.value.compactMap({ $0.alert(at: Int64(startTime)) }) {
             logger.warning("\(alert.message)", metadata: ["hint": "\(alert.hint)"])
         }
         wire()
@@ -176,7 +178,7 @@ final class Node: AdminBackend, Sendable {
                 services: [
                     .init(service: ports.admin),
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
-                    .init(service: RetentionSchedule { [self] in await keepRetention() }),
+                    .init(service: RetentionSchedule { [self] in await purger.keepRetention() }),
                     .init(service: HangupService { [self] in reload(ports.admin.server) }),
                 ],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
@@ -190,20 +192,21 @@ final class Node: AdminBackend, Sendable {
     private func wire() {
         let (consensus, upstream, failover, mysql, peers) = (consensus, upstream, failover, mysql, peers)
         log.start(completion: { consensus.persisted(count: $0.count) }, failure: { NodeFailure().end("the log cannot be written: \($0)") })
+        let reports = observer.reports
         var handlers = Peers.Handlers()
         handlers.message = { [diskGuard] message in
             guard diskGuard.space.fits(message.eventBytes) else { return }
             consensus.receive(message)
         }
         handlers.bytes = { consensus.receivedBytes(from: $0) }
-        handlers.closed = { [reports] member in
+        handlers.closed = { member in
             reports.connectionClosed(with: member)
             consensus.connectionClosed(with: member)
         }
         handlers.request = { [self] member, request in
-            request == MembershipCheck.request ? await answerMembership(of: member) : await perform(request)
+            request == MembershipCheck.request ? await membership.answerMembership(of: member) : await perform(request)
         }
-        handlers.report = { [reports, weak peers] member, bytes in
+        handlers.report = { [weak peers] member, bytes in
             guard let report = reports.take(bytes, from: member) else { return }
             peers?.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
         }
@@ -228,19 +231,19 @@ final class Node: AdminBackend, Sendable {
         }
         let firstSettings = committed.snapshot.state.settings
         consensus.loop.execute { [configuration, handlers] in
-            self.judgeVote()
+            self.leadership.judgeVote()
             consensus.onFatal = { NodeFailure().end($0) }
             consensus.onIngestTermChange = { [self] term in
                 if term != nil {
                     // Until now, the node may have used the last settings in its log, which may never have been committed.
-                    applyPasswords(in: committed.snapshot.state.settings)
-                    seedIfEmpty()
+                    secretRotation.applyPasswords(in: committed.snapshot.state.settings)
+                    seeder.seedIfEmpty()
                 }
                 upstream.ingestTermChanged(term)
                 reporter.tellNow()
             }
             consensus.onSettingsChange = { [self] settings in
-                applyPasswords(in: settings)
+                secretRotation.applyPasswords(in: settings)
                 upstream.settingsChanged(settings.upstream)
                 failover.settingsChanged(settings.failover)
                 // End the dumps of former primaries. They may have begun before another primary was chosen.
@@ -267,72 +270,28 @@ final class Node: AdminBackend, Sendable {
         repairTask.withLock { $0 = Task { [repair] in await repair.run() } }
     }
 
+    /// Runs the periodic jobs of the parts, and sends this node's report: once a second, and after changes that other members must know.
     private func tellOthers() {
         reportRole()
         consensus.loop.execute { [self] in
-            judgeVote()
-            consensus.raiseFeatureLevel(reports.levelSupport(term: consensus.term, leader: consensus.id))
+            leadership.judgeVote()
+            consensus.raiseFeatureLevel(observer.reports.levelSupport(term: consensus.term, leader: consensus.id))
         }
-        checkMembership()
-        sendReplicasOn()
-        keepSecret()
+        membership.checkMembership()
+        membership.sendReplicasOn()
+        secretRotation.keepSecret()
         let isAlone = committed.snapshot.state.membership.members.count < 2
         upstream.setLacksSpace(!isAlone && clusterView().isFullElsewhere, on: .others)
         guard !isAlone else { return }
-        peers.broadcast(report: report().encoded())
-        preferLeader()
-        leaveIfCutOff()
-        noteMovedMembers()
-    }
-
-    /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
-    /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
-    /// for a leader.
-    private func sendReplicasOn() {
-        let now = NIODeadline.now()
-        let (hasLeader, isRemoved) = (hasLeader, isRemoved)
-        let silence = leaderSeen.withLock { seen in
-            if hasLeader { seen = now }
-            return now - seen
-        }
-        let patience = max(Self.leaderlessPatience, .nanoseconds(3 * configuration.electionTimeoutNanoseconds))
-        let isCutOff = silence >= patience || isRemoved
-        mysql.setCutOff(isCutOff)
-        if isCutOff { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : patience) }
-    }
-
-    /// Copies the upstream from the options to the log until the first event of an upstream is committed. Also creates the first user, if there is
-    /// none.
-    private func seedIfEmpty() {
-        let state = committed.snapshot.state
-        // A registered primary is the upstream, even before its first event.
-        let hasUpstream = state.epoch > 0 || state.settings.failover.primary != nil
-        let isFirstTime = !hasComparedFlags.withLock { hasCompared in
-            defer { hasCompared = true }; return hasCompared
-        }
-        if isFirstTime, hasUpstream, !configuration.upstreamURLs.isEmpty, configuration.upstreamURLs != state.settings.upstream.urls {
-            logger.notice("--upstream is ignored: the cluster has one; change it with kingbus-ctl upstream set")
-        }
-        do {
-            var wanted = state.settings
-            try Bootstrap.fill(&wanted, configuration, sealer, hasUpstream: hasUpstream)
-            guard
-                wanted.upstream.urls != state.settings.upstream.urls || wanted.users != state.settings.users
-                    || (!hasUpstream && configuration.upstreamPassword != nil)
-            else { return }
-            guard !isSeeded.withLock({ $0 }) else { return }
-            // If the change is lost, the node tries again the next time it becomes the leader.
-            try consensus.changeSettings({ [wanted] in $0 = wanted }) { [self] outcome in
-                if case .committed = outcome { isSeeded.withLock { $0 = true } }
-            }
-        } catch {
-            logger.error("the upstream and the user of the options cannot be stored: \(error)")
-        }
+        peers.broadcast(report: observer.report().encoded())
+        leadership.preferLeader()
+        leadership.leaveIfCutOff()
+        membership.noteMovedMembers()
     }
 
     private func reportRole() {
         guard let manager = ServiceManager.shared else { return }
-        if isRemoved { return manager.report("removed from the cluster", isReady: isServing) }
+        if membership.isRemoved { return manager.report("removed from the cluster", isReady: isServing) }
         manager.report(consensus.currentRole, isReady: isServing)
     }
 
@@ -389,5 +348,21 @@ final class Node: AdminBackend, Sendable {
         consensus.loop.execute { [consensus] in consensus.handOver() }
         let deadline = NIODeadline.now() + Self.handOverDeadline
         while consensus.currentRole.isLeader, NIODeadline.now() < deadline { try? await Task.sleep(for: .milliseconds(10)) }
+    }
+}
+
+extension Repair {
+    fileprivate convenience init(_ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ logger: Logger) throws(LogError) {
+        let peers = start.peers
+        try self.init(
+            log: start.log, committed: committed, logger: logger,
+            hasRoom: { diskGuard.space.hasRoom(for: $0) },
+            source: {
+                let local = peers.currentLocal
+                let others = committed.snapshot.state.membership.members.filter {
+                    $0.name != local.name || $0.incarnation != local.incarnation
+                }
+                return SegmentSource(local: local, tls: peers.tls, members: others, logger: logger)
+            })
     }
 }

@@ -1,4 +1,5 @@
 import Common
+import Log
 
 /// One segment of the log, as far as purging depends on it.
 struct LogPart: Hashable, Sendable {
@@ -49,5 +50,17 @@ extension [LogPart] {
         zip(self, dropFirst()).prefix { part, next in
             next.executedBefore.subtracting(part.executedBefore).isSubset(of: set)
         }.count
+    }
+}
+
+extension LogPart {
+    init(_ segment: Segment) {
+        let state = segment.startState
+        // No event can arrive before the upstream has begun its file. An earlier time comes from a wrong clock.
+        let format = try? EventHeader(decoding: state.formatDescription.span.bytes)
+        let isPossible = state.segmentBeganAt >= UInt64(format?.timestamp ?? 0)
+        self.init(
+            firstIndex: segment.firstIndex, byteCount: segment.byteCount, executedBefore: state.executed,
+            beganAt: isPossible ? state.segmentBeganAt : 0)
     }
 }

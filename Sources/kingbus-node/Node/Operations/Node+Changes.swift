@@ -18,7 +18,7 @@ extension Node {
     /// - Returns: the leader's answer; nil if this node is the leader.
     /// - Throws: 503 if there is no leader, 504 if it does not answer in time, 413 if the change is too large to be passed on.
     func forward(_ change: ForwardedChange) async throws(AdminError) -> AdminAnswer? {
-        guard !isRemoved else {
+        guard !membership.isRemoved else {
             // With this code, clients ask the next node.
             throw AdminError(
                 .serviceUnavailable, code: "no_leader", message: "\(identity.name) was removed from the cluster, and cannot make changes",
@@ -34,7 +34,7 @@ extension Node {
         }
         change.origin?.node = identity.name
         // A leader of an older release refuses what it does not know.
-        if reports.all[leader]?.report.takesOrigin != true { change.origin = nil }
+        if observer.reports.all[leader]?.report.takesOrigin != true { change.origin = nil }
         let members = committed.snapshot.state.membership
         let name = role.leaderName.map { "the leader '\($0)'" } ?? "the leader"
         let request = change.encoded()
@@ -58,7 +58,7 @@ extension Node {
         }
         // This node knows the path of the request. If the leader does not know it, the leader runs an older release.
         let failure = (try? JSON.decode(ErrorAnswer.self, from: Array(buffer: answer.body)))?.error
-        let isOlder = reports.all[leader].map { $0.report.supportedLevel < .supported } ?? false
+        let isOlder = observer.reports.all[leader].map { $0.report.supportedLevel < .supported } ?? false
         if let failure, answer.status == .badRequest, isOlder {
             let hint = "\(name) runs an older release, which may not know this: upgrade it, or make an upgraded node the leader"
             throw AdminError(
@@ -110,100 +110,5 @@ extension Node {
             )
         }
         return ForwardedAnswer.encode(answer)
-    }
-
-    /// Changes the cluster's settings, and returns once the change is committed.
-    func change(_ body: @escaping @Sendable (inout ClusterSettings) throws -> Void) async throws(AdminError) {
-        try await propose { try $0.changeSettings(body, completion: $1) }
-    }
-
-    /// Proposes a change of the cluster's settings on the loop of consensus, and returns once the change is committed.
-    func propose(
-        _ change: @escaping @Sendable (Consensus, @escaping @Sendable (Consensus.Outcome) -> Void) throws -> Void
-    ) async throws(AdminError) {
-        var error = await tryToPropose(change)
-        if let level = (error as? ClusterSettings.LevelError)?.level, await waitForLevel(level) { error = await tryToPropose(change) }
-        switch error {
-        case nil: return
-        case let error as AdminError: throw error
-        case let error as ClusterSettings.LevelError: throw AdminError(error, clusterView().obstacles(to: error.level))
-        case let error as SetupError: throw .notEncrypted(error)
-        case let error?: throw AdminError.unexpected(error, logger)
-        }
-    }
-
-    /// Waits until the cluster has a feature level, if all members support it. The leader raises it within a second or two after the last member
-    /// has reported that, also in a new cluster.
-    ///
-    /// - Returns: whether the cluster has it.
-    func waitForLevel(_ level: FeatureLevel) async -> Bool {
-        let deadline = ContinuousClock.now + Self.leaderTimeout
-        while committed.snapshot.state.settings.featureLevel < level {
-            guard clusterView().obstacles(to: level).isEmpty, .now < deadline, !Task.isCancelled else { return false }
-            try? await Task.sleep(for: Self.pollInterval)
-        }
-        return true
-    }
-
-    private func tryToPropose(
-        _ change: @escaping @Sendable (Consensus, @escaping @Sendable (Consensus.Outcome) -> Void) throws -> Void
-    ) async -> (any Error)? {
-        let promise = consensus.makeOutcomePromise()
-        consensus.loop.execute { [consensus, origin = ChangeOrigin.current] in
-            ChangeOrigin.$current.withValue(origin) {
-                do { try change(consensus) { promise.succeed($0) } } catch { promise.fail(error) }
-            }
-        }
-        do {
-            try AdminError.check(try await promise.futureResult.get())
-            return nil
-        } catch {
-            return error
-        }
-    }
-}
-
-extension AdminError {
-    static let leadershipMoved = AdminError(
-        .serviceUnavailable, code: "no_leader", message: "this node is no longer the leader",
-        hint: "Check whether the change was made, and try again in a moment.")
-
-    static let undecided = AdminError(
-        .serviceUnavailable, code: "undecided", message: "no majority has stored the change in time; it may still be made, or be lost",
-        hint: "kingbus-ctl status shows which members are reachable. Check whether the change was made before you try again.")
-
-    /// Throws unless a change is committed.
-    static func check(_ outcome: Consensus.Outcome) throws(AdminError) {
-        switch outcome {
-        case .committed: return
-        case .rejected: throw .leadershipMoved
-        case .unknown: throw .undecided
-        }
-    }
-
-    /// Why the log does not accept a change now.
-    init(_ error: ProposalError) {
-        switch error {
-        case .changeInProgress:
-            self = AdminError(
-                .conflict, code: "change_in_progress", message: "another change of the members is in progress",
-                hint: "Try again in a moment."
-            )
-        case .notLeader, .isTransferring: self = .leadershipMoved
-        case .illegalConfiguration, .notAVoter:
-            self = AdminError(
-                .conflict, code: "illegal_change", message: "this change would leave no member that votes",
-                hint: "Add another member first, and wait until it votes.")
-        }
-    }
-
-    /// A setting that not all members can read.
-    ///
-    /// - Parameter obstacles: see ``ClusterView/obstacles(to:)``. If it is empty, the feature level is about to rise.
-    init(_ error: ClusterSettings.LevelError, _ obstacles: [String]) {
-        self.init(
-            .conflict, code: "members_too_old", message: "\(([error.description] + obstacles).joined(separator: "; "))",
-            hint: obstacles.isEmpty
-                ? "All members support it now. Try again in a second." : "Upgrade or start these members one at a time, and try again.")
     }
 }

@@ -29,27 +29,13 @@ extension Node {
             )
         }
         let (places, now) = (clusterView().consumerPlaces, committed.snapshot.state.segment.firstIndex)
-        try await change { try $0.addConsumer(addition, neededIndex: places[addition.name] ?? now) }
+        try await proposer.change { try $0.addConsumer(addition, neededIndex: places[addition.name] ?? now) }
         return consumersAnswer()
     }
 
     func removeConsumer(_ name: String) async throws(AdminError) -> ConsumersAnswer {
-        try await change { $0.consumers.removeAll { $0.name == name } }
+        try await proposer.change { $0.consumers.removeAll { $0.name == name } }
         return consumersAnswer()
-    }
-
-    /// Alerts for consumers that need a purged part of the log.
-    func consumerAlerts(_ state: LogState) -> [AlertAnswer] {
-        guard let first = log.catalog.segments().first?.firstIndex else { return [] }
-        return state.settings.consumers.filter { $0.neededIndex < first }.map { consumer in
-            AlertAnswer(
-                code: "consumer_purged",
-                message:
-                    "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it",
-                hint:
-                    "Set the consumer up again and let it connect, or remove it with kingbus-ctl consumers remove \(consumer.name). With a higher --hold-bytes more is kept."
-            )
-        }
     }
 }
 

@@ -53,7 +53,7 @@ extension Node {
     }
 
     func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer {
-        try await self.change { settings in
+        try await proposer.change { settings in
             guard settings.failover.primary != nil else { throw AdminError.noServers }
             settings.failover.isAutomatic = change.automatic
         }

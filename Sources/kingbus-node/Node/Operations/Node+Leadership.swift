@@ -9,42 +9,6 @@ import Synchronization
 
 /// Transfers of leadership. Only the leader does this.
 extension Node {
-    /// Transfers leadership to the voter with the highest `--leader-priority`, once its log is complete.
-    func preferLeader() {
-        let role = consensus.currentRole
-        guard role.isLeader, leaderPreference.withLock({ $0.isDue(inTerm: role.term, at: .now()) }),
-            let target = clusterView().preferredLeader
-        else { return }
-        consensus.loop.execute { [consensus, logger] in
-            guard consensus.hasCaughtUp(target) else { return }
-            logger.info("leadership is transferred to a node with a higher priority", metadata: ["node": "\(target.name)"])
-            // This fails if the node no longer leads. The new leader then decides.
-            try? consensus.transferLeadership(to: memberID(target)) { _ in }
-        }
-    }
-
-    /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can.
-    func leaveIfCutOff() {
-        let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
-        let silentPrimary = failover.silentPrimary
-        let successors = pullWatch.withLock {
-            $0.successors(isLeader: isLeader, isSilent: silentPrimary != nil, status, at: .now()) {
-                let view = clusterView()
-                return silentPrimary.map(view.voters) ?? view.pullers
-            }
-        }
-        guard !successors.isEmpty else { return }
-        consensus.loop.execute { [self] in
-            guard let target = successors.first(where: consensus.hasCaughtUp) else {
-                // Try again soon, and not only after the pause that follows a transfer.
-                return pullWatch.withLock { $0 = PullWatch(at: .now()) }
-            }
-            logger.notice("leadership is transferred to a node that can read from the primary", metadata: ["node": "\(target.name)"])
-            // This fails if the node no longer leads. The new leader then decides.
-            try? consensus.transferLeadership(to: memberID(target)) { _ in }
-        }
-    }
-
     func transferLeadership(_ transfer: LeaderTransfer) async throws(AdminError) -> LeaderAnswer {
         let view = clusterView()
         let target = try MemberChange.successor(transfer.to, in: view.membership, leader: identity.name, isReachable: view.isReachable)

@@ -46,28 +46,6 @@ extension Node {
         return membersAnswer()
     }
 
-    // MARK: - Members that have moved
-
-    /// How long a member must be reachable at another address only. The network to its known address may be broken for a moment.
-    private static let movedTime = TimeAmount.seconds(10)
-
-    /// Stores the new addresses of members that have moved. Otherwise, no node would know them after a restart of all nodes.
-    func noteMovedMembers() {
-        let moved = peers.moved.filter { .now() - $0.since >= Self.movedTime }
-        guard !moved.isEmpty, consensus.currentRole.isLeader else { return }
-        consensus.loop.execute { [consensus] in
-            // This fails while another change is in progress. The next attempt follows in a second.
-            try? consensus.changeMembership({ membership in
-                let before = membership
-                for place in membership.members.indices {
-                    guard let found = moved.first(where: { $0.id == memberID(membership.members[place]) }) else { continue }
-                    membership.members[place].peerAddress = "\(found.address)"
-                }
-                guard membership != before else { throw Unchanged() }
-            }) { _ in }
-        }
-    }
-
     // MARK: - New members
 
     /// A node that refuses the log's first entry reports that within this time.

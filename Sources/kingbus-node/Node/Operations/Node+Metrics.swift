@@ -113,8 +113,8 @@ extension Node {
                 "kingbus_replica_sent_transactions_total", "Transactions sent to a replica.",
                 labels: ["connection": label, "server_id": "\(replica.serverID)"], replica.sentTransactions)
         }
-        metrics.writeReaders(mysql.registry.readers, replicaStatuses(state))
-        let held = bytesHeldForConsumers(state)
+        metrics.writeReaders(mysql.registry.readers, observer.replicaStatuses(state))
+        let held = purger.bytesHeldForConsumers(state)
         for consumer in consumersAnswer().consumers {
             let labels: KeyValuePairs = ["consumer": consumer.name]
             metrics.gauge(
@@ -132,7 +132,7 @@ extension Node {
 
     private func writeProcess(_ metrics: inout MetricsWriter) {
         metrics.gauge("kingbus_build_info", "1; the label has the release.", labels: ["version": kingbusVersion], 1)
-        for certificate in certificates.value {
+        for certificate in observer.certificates.value {
             metrics.gauge(
                 "kingbus_certificate_expiry_timestamp_seconds", "When the certificates of this option expire.",
                 labels: ["option": certificate.option], certificate.end)

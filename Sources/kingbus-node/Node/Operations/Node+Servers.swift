@@ -34,7 +34,7 @@ extension Node {
     // MARK: - Changes
 
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
-        _ = await waitForLevel(.four)
+        _ = await proposer.waitForLevel(.four)
         let state = committed.snapshot.state
         let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
         var admission = try ServerAdmission(
@@ -47,7 +47,7 @@ extension Node {
         }
         let facts = try await visit(admission)
         admission.identify(facts)
-        try await change { [admission] settings in
+        try await proposer.change { [admission] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
             settings.register(admission.server, at: UnixTime.now.seconds)
         }
@@ -82,7 +82,7 @@ extension Node {
     }
 
     func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer {
-        try await change { settings in
+        try await proposer.change { settings in
             guard settings.failover[name] != nil, !settings.unregister(name) else { return }
             throw AdminError(
                 .conflict, code: "is_primary", message: "'\(name)' is the primary, or about to become it",
@@ -107,7 +107,7 @@ extension Node {
 
     func trimServer(_ name: String, _ content: BinlogContent) async throws(AdminError) -> TrimAnswer {
         let (last, earlier) = (try Self.set(content.gtidSet, "gtid_set"), try Self.set(content.earlierGTIDSet, "earlier_gtid_set"))
-        try await propose { consensus, completion in
+        try await proposer.propose { consensus, completion in
             // Transactions of the former primary are not stored any more. So the log will never get those that it lacks now.
             let log = consensus.latestState.executed
             try consensus.changeSettings(

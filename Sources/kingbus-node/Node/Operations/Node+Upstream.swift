@@ -14,7 +14,7 @@ extension Node {
     }
 
     func startUpstream() async throws(AdminError) -> UpstreamAnswer {
-        try await change { settings in
+        try await proposer.change { settings in
             guard !settings.upstream.urls.isEmpty else {
                 throw AdminError(
                     .conflict, code: "no_upstream", message: "no upstream is set",
@@ -29,7 +29,7 @@ extension Node {
     }
 
     func stopUpstream() async throws(AdminError) -> UpstreamAnswer {
-        try await propose { consensus, completion in
+        try await proposer.propose { consensus, completion in
             let settings = consensus.latestState.settings
             try settings.checkPrimaryIsOpen()
             guard settings.upstream.isStarted else { return try consensus.changeSettings({ _ in }, completion: completion) }
@@ -45,7 +45,7 @@ extension Node {
         let replacement = try UpstreamReplacement(
             by: change.urls, password: change.password, version: change.version?.value, sealer: sealer)
         if change.force != true { try await tryUpstream(replacement) }
-        try await self.change { settings in
+        try await proposer.change { settings in
             try settings.checkUpstreamIsFree()
             _ = try replacement.apply(to: &settings.upstream)
         }

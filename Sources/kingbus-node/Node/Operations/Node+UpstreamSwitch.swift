@@ -17,7 +17,7 @@ extension Node {
         // If the change was made already, do not judge it again. Another obstacle is found below.
         if (try? replacement.apply(to: &stored)) == false { return upstreamAnswer() }
         let server = try await examine(replacement, isForced: isForced)
-        try await propose { consensus, completion in
+        try await proposer.propose { consensus, completion in
             try consensus.changeUpstream(
                 { settings, log in
                     try settings.checkUpstreamIsFree()

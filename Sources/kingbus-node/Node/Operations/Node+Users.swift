@@ -17,7 +17,7 @@ extension Node {
 
     func addUser(_ addition: UserAddition) async throws(AdminError) -> UsersAnswer {
         let verifier = try PasswordVerifier(new: addition.password)
-        try await change { [sealer] in try $0.addUser(addition.name, verifier, sealer) }
+        try await proposer.change { [sealer] in try $0.addUser(addition.name, verifier, sealer) }
         return usersAnswer()
     }
 
@@ -27,14 +27,14 @@ extension Node {
         guard keptSeconds <= ClusterSettings.maxKeptSeconds else {
             throw .badRequest("\"keep_old\" is longer than \(ClusterSettings.maxKeptSeconds / 86_400) days")
         }
-        try await self.change { [sealer] in
+        try await proposer.change { [sealer] in
             try $0.setPassword(of: change.name, to: verifier, keepingOldFor: keptSeconds, at: UnixTime.now.seconds, sealer)
         }
         return usersAnswer()
     }
 
     func removeUser(_ name: String) async throws(AdminError) -> UsersAnswer {
-        try await change { try $0.removeUser(name) }
+        try await proposer.change { try $0.removeUser(name) }
         return usersAnswer()
     }
 }

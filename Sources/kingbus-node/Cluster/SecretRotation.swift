@@ -2,10 +2,32 @@ import ClusterAPI
 import Common
 import Logging
 import NIOCore
-import Raft
 
-/// The secret that encrypts the passwords in the log, and its change.
-extension Node {
+/// Keeps the passwords in the log usable while the secret that encrypts them is changed.
+final class SecretRotation: Sendable {
+    private let sealer: Sealer
+    private let consensus: Consensus
+    private let upstream: Upstream
+    private let failover: Failover
+    private let mysql: MySQLService
+    private let observer: ClusterObserver
+    private let logger: Logger
+    /// The last alerts about the secret files that were logged.
+    private let loggedSecretAlerts = Reloadable<[AlertAnswer]>([])
+
+    init(
+        sealer: Sealer, consensus: Consensus, upstream: Upstream, failover: Failover, mysql: MySQLService, observer: ClusterObserver,
+        logger: Logger
+    ) {
+        self.sealer = sealer
+        self.consensus = consensus
+        self.upstream = upstream
+        self.failover = failover
+        self.mysql = mysql
+        self.observer = observer
+        self.logger = logger
+    }
+
     /// Lets users log in with the passwords in the cluster's settings.
     func applyPasswords(in settings: ClusterSettings) {
         sealer.follow(settings)
@@ -24,7 +46,7 @@ extension Node {
                         "hint": "Add it to the file as another line until kingbus-ctl status no longer reports that it is needed."
                     ])
             }
-            let settings = committed.snapshot.state.settings
+            let settings = consensus.committed.snapshot.state.settings
             applyPasswords(in: settings)
             failover.settingsChanged(settings.failover)
             if wasWrong, !sealer.report.isWrong { upstream.tryAgain() }
@@ -34,7 +56,7 @@ extension Node {
     /// Logs alerts about the secret files. If this node leads, it encrypts the passwords again once all members have the same new secret. Call this
     /// once a second.
     func keepSecret() {
-        let view = clusterView()
+        let view = observer.clusterView()
         let (alerts, logged) = (view.secretAlerts, loggedSecretAlerts.value)
         loggedSecretAlerts.set(alerts)
         for alert in alerts where !logged.contains(alert) { logger.warning("\(alert.message)", metadata: ["hint": "\(alert.hint)"]) }

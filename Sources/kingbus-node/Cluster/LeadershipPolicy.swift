@@ -1,0 +1,100 @@
+import ClusterAPI
+import Common
+import Log
+import Logging
+import NIOCore
+import Raft
+import Synchronization
+
+/// Decides when this node gives up leadership by itself: for a member with a higher priority, because it cannot read from the primary, or
+/// because its log is damaged.
+final class LeadershipPolicy: Sendable {
+    /// The pause between two attempts to transfer leadership because of damage. If the other member cannot be elected, proposals are refused for an
+    /// election timeout without any use.
+    private static let handOverPause = TimeAmount.seconds(10)
+
+    private let identity: MemberIdentity
+    private let consensus: Consensus
+    private let upstream: Upstream
+    private let failover: Failover
+    private let repair: Repair
+    private let observer: ClusterObserver
+    private let logger: Logger
+    private let leaderPreference = Mutex(LeaderPreference())
+    /// The earliest time for the next transfer of leadership because of a damaged log file.
+    private let nextHandOver = Mutex(NIODeadline.distantPast)
+    private let pullWatch = Mutex(PullWatch(at: .now()))
+
+    init(
+        identity: MemberIdentity, consensus: Consensus, upstream: Upstream, failover: Failover, repair: Repair, observer: ClusterObserver,
+        logger: Logger
+    ) {
+        self.identity = identity
+        self.consensus = consensus
+        self.upstream = upstream
+        self.failover = failover
+        self.repair = repair
+        self.observer = observer
+        self.logger = logger
+    }
+
+    /// Transfers leadership to the voter with the highest `--leader-priority`, once its log is complete.
+    func preferLeader() {
+        let role = consensus.currentRole
+        guard role.isLeader, leaderPreference.withLock({ $0.isDue(inTerm: role.term, at: .now()) }),
+            let target = observer.clusterView().preferredLeader
+        else { return }
+        consensus.loop.execute { [consensus, logger] in
+            guard consensus.hasCaughtUp(target) else { return }
+            logger.info("leadership is transferred to a node with a higher priority", metadata: ["node": "\(target.name)"])
+            // This fails if the node no longer leads. The new leader then decides.
+            try? consensus.transferLeadership(to: memberID(target)) { _ in }
+        }
+    }
+
+    /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can.
+    func leaveIfCutOff() {
+        let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
+        let silentPrimary = failover.silentPrimary
+        let successors = pullWatch.withLock {
+            $0.successors(isLeader: isLeader, isSilent: silentPrimary != nil, status, at: .now()) {
+                let view = observer.clusterView()
+                return silentPrimary.map(view.voters) ?? view.pullers
+            }
+        }
+        guard !successors.isEmpty else { return }
+        consensus.loop.execute { [self] in
+            guard let target = successors.first(where: consensus.hasCaughtUp) else {
+                // Try again soon, and not only after the pause that follows a transfer.
+                return pullWatch.withLock { $0 = PullWatch(at: .now()) }
+            }
+            logger.notice("leadership is transferred to a node that can read from the primary", metadata: ["node": "\(target.name)"])
+            // This fails if the node no longer leads. The new leader then decides.
+            try? consensus.transferLeadership(to: memberID(target)) { _ in }
+        }
+    }
+
+    /// Stops this node from voting and leading while its log is damaged, if the voters with an intact log are a majority.
+    ///
+    /// If they are not a majority, no leader could be elected without this node. Its vote is still safe then: only closed files with committed
+    /// entries are damaged, and the end of its log is intact. Call this again and again, on the consensus loop.
+    func judgeVote() {
+        guard !repair.status.damaged.isEmpty else { return consensus.setMayVote(true) }
+        let voters = consensus.committed.snapshot.state.membership.members.filter { $0.role != .learner }
+        let view = observer.clusterView()
+        let sound = voters.filter { memberID($0) != memberID(identity) && view.isSound($0) }
+        let isSpared = 2 * sound.count > voters.count
+        consensus.setMayVote(!isSpared)
+        guard isSpared, consensus.currentRole.isLeader, !consensus.isTransferring,
+            let target = sound.first(where: consensus.hasCaughtUp),
+            nextHandOver.withLock({ next in
+                guard .now() >= next else { return false }
+                next = .now() + Self.handOverPause
+                return true
+            })
+        else { return }
+        logger.notice("leadership goes to \(target.name): a file of this node's log is damaged")
+        // This fails if this node no longer leads. Then nothing has to be transferred.
+        try? consensus.transferLeadership(to: memberID(target)) { _ in }
+    }
+}
