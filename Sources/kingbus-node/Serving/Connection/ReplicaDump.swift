@@ -93,7 +93,7 @@ final class ReplicaDump {
 
     private func register(_ stream: ReplicaStream) {
         service.registry.update(client.id) {
-            $0.place = ReaderPlace(segment: stream.segment, isAcknowledged: request.asksForACKs)
+            $0.place = ReaderPlace(segment: stream.cursor.segment, isAcknowledged: request.asksForACKs)
             $0.acknowledgedTransactions = request.asksForACKs ? 0 : nil
             $0.activity = .streaming
             $0.serverID = request.serverID
@@ -159,7 +159,7 @@ final class ReplicaDump {
                 if request.isNonBlocking { return onEnd(.takesCommands) }
                 isIdle = true
                 // If something became visible after the stream looked and before the flag was set, nothing has woken this dump.
-                guard stream.isBehind else { return }
+                guard stream.cursor.isBehind else { return }
                 isIdle = false
             }
         } catch let failure as DumpFailure {
@@ -185,13 +185,13 @@ final class ReplicaDump {
     private func note(_ stream: ReplicaStream, _ activity: ReplicaRegistry.Activity) {
         service.registry.update(client.id) {
             $0.activity = activity
-            $0.sentGTID = stream.lastGTID ?? $0.sentGTID
-            $0.sentTimestamp = stream.lastTimestamp
-            $0.sentIndex = stream.lastVisible
-            $0.sentTransactions = stream.sentTransactions
+            $0.sentGTID = stream.selection.lastGTID ?? $0.sentGTID
+            $0.sentTimestamp = stream.writer.lastTimestamp
+            $0.sentIndex = stream.cursor.lastVisible
+            $0.sentTransactions = stream.selection.sentTransactions
             $0.sentBytes = sentBytes
             $0.owesACK = !unacknowledged.isEmpty
-            $0.place?.move(to: stream.segment, sentBytes: sentBytes, at: lastWrite)
+            $0.place?.move(to: stream.cursor.segment, sentBytes: sentBytes, at: lastWrite)
         }
     }
 
@@ -217,7 +217,7 @@ final class ReplicaDump {
             $0.acknowledgedTransactions = request.transactions
             $0.acknowledgedGTID = request.gtid
             $0.owesACK = !unacknowledged.isEmpty
-            $0.place?.acknowledge(segment: request.segmentIndex, isLast: request.transactions == stream.sentTransactions)
+            $0.place?.acknowledge(segment: request.segmentIndex, isLast: request.transactions == stream.selection.sentTransactions)
         }
     }
 

@@ -3,31 +3,31 @@ import Log
 import NIOCore
 
 /// Corrects the reader's count of its position, with events that are not in the log.
-extension ReplicaStream {
+extension DumpWriter {
     /// Corrects the reader's position and checksum before the next event, as far as they are wrong.
     func correctPosition(nextIsFormat: Bool, into output: inout ByteBuffer) throws {
-        let isSameFile = hasBegun && position.file == replica.file
-        if !isSameFile || position.offset < replica.offset {
+        let isSameFile = hasBegun && cursor.position.file == replica.file
+        if !isSameFile || cursor.position.offset < replica.offset {
             replica.rotatedTo = nil
             // A reader that asked for a place gets that place, and one that asked only by GTID the beginning of the file, even if it skips
             // a part of the file.
-            let next = awaitedStart?.position ?? position
+            let next = selection.awaitedStart?.position ?? cursor.position
             replica.file = next.file
             replica.offset = request.place == nil ? BinlogDumpGTIDCommand.firstEventPosition : next.offset
             write(replica.rotate, into: &output)
             // mysqlbinlog --raw, which always asks for a place, begins its copy of the file again at each FORMAT_DESCRIPTION.
             let hasFormat = isSameFile && request.place != nil
-            if !nextIsFormat, !hasFormat, !format.isEmpty { try writeFormat(into: &output) }
-        } else if position.offset > replica.offset, !hasSkipped, let start = request.place {
+            if !nextIsFormat, !hasFormat, !cursor.format.isEmpty { try writeFormat(into: &output) }
+        } else if cursor.position.offset > replica.offset, !selection.hasSkipped, let start = request.place {
             // The log has no events in between. If they are missing in a later epoch's first file, they were in older files already. If
             // they are missing where the log begins, a reader that began earlier in the file would miss them.
-            let isLogsFirstFile = segment.startState.isFirstContact && segment.startState.file == replica.file
+            let isLogsFirstFile = cursor.segment.startState.isFirstContact && cursor.segment.startState.file == replica.file
             if isLogsFirstFile, start.file == replica.file, start.offset < replica.offset { throw DumpFailure.unknownFile }
-            replica.offset = position.offset
+            replica.offset = cursor.position.offset
             write(replica.rotate, into: &output)
         }
         if !nextIsFormat, case .gtids = request.start { writeSkipped(into: &output) }
-        hasSkipped = false
+        selection.hasSkipped = false
         isHeadDue = false
     }
 
@@ -37,7 +37,7 @@ extension ReplicaStream {
     /// Appends the file's FORMAT_DESCRIPTION, as a source does if the stream does not begin with the file.
     private func writeFormat(into output: inout ByteBuffer) throws {
         try announceChecksum()
-        let format = format
+        let format = cursor.format
         var event: [UInt8] = []
         try FormatDescriptionEvent.encode(
             rewriting: format.span.bytes, created: 0, endPosition: formatEnd, serverID: replica.serverID, into: &event)
@@ -51,27 +51,27 @@ extension ReplicaStream {
     /// forever for the rest.
     private var formatEnd: UInt32 {
         guard request.place == nil else { return 0 }
-        return UInt32(truncatingIfNeeded: BinlogDumpGTIDCommand.firstEventPosition) + UInt32(truncatingIfNeeded: format.count)
+        return UInt32(truncatingIfNeeded: BinlogDumpGTIDCommand.firstEventPosition) + UInt32(truncatingIfNeeded: cursor.format.count)
     }
 
     /// Notes that the next event is a FORMAT_DESCRIPTION, which sets the checksum of the events after it.
     ///
     /// - Throws: ``DumpFailure`` if events have checksums and the reader does not support them.
     func announceChecksum() throws {
-        guard checksum == .none || request.announcedChecksum != .unaware else { throw DumpFailure.checksums }
-        replica.checksum = checksum
+        guard cursor.checksum == .none || request.announcedChecksum != .unaware else { throw DumpFailure.checksums }
+        replica.checksum = cursor.checksum
     }
 
     /// Moves the reader to the next event, from the beginning of the file or over events that it has.
     private func writeSkipped(into output: inout ByteBuffer) {
         // A reader may ask for any position, also for one after the next event.
-        guard position.offset > replica.offset else { return }
-        if isHeadDue, let fileHead, position.offset - replica.offset >= UInt64(fileHead.count) {
+        guard cursor.position.offset > replica.offset else { return }
+        if isHeadDue, let fileHead = cursor.fileHead, cursor.position.offset - replica.offset >= UInt64(fileHead.count) {
             write(fileHead, into: &output)
             replica.offset += UInt64(fileHead.count)
         }
-        if position.offset > replica.offset {
-            replica.offset = position.offset
+        if cursor.position.offset > replica.offset {
+            replica.offset = cursor.position.offset
             // A replica would stop at a truncated position.
             if replica.fitsHeartbeat { write(replica.heartbeat, into: &output) }
         }
@@ -79,13 +79,13 @@ extension ReplicaStream {
 
     /// Appends the upstream's own ROTATE, with the name that readers see of the next file.
     func writeUpstreamRotate(_ header: EventHeader, _ event: RawSpan, into output: inout ByteBuffer) throws {
-        let rotate = try RotateEvent(decoding: event, checksum: checksum)
-        let next = UpstreamPosition(file: names.name(of: rotate.fileName.array), offset: rotate.position)
+        let rotate = try RotateEvent(decoding: event, checksum: cursor.checksum)
+        let next = UpstreamPosition(file: cursor.names.name(of: rotate.fileName.array), offset: rotate.position)
         replica.rotatedTo = next
-        guard !names.areUpstreams else { return packets.write(event, into: &output) }
+        guard !cursor.names.areUpstreams else { return packets.write(event, into: &output) }
         let envelope = EventEnvelope(
-            timestamp: header.timestamp, serverID: header.serverID, flags: header.flags, position: .startingAt(position.offset),
-            checksum: checksum)
+            timestamp: header.timestamp, serverID: header.serverID, flags: header.flags, position: .startingAt(cursor.position.offset),
+            checksum: cursor.checksum)
         var renamed: [UInt8] = []
         RotateEvent.encode(fileName: next.file, position: next.offset, in: envelope, into: &renamed)
         write(renamed, into: &output)
@@ -97,27 +97,29 @@ extension ReplicaStream {
     /// - Parameter next: where the next event stands; nil if there is none yet. If it stands in the same file, but not after a gap of the
     ///   size of this PREVIOUS_GTIDS, none is made.
     func endFormat(before next: UpstreamPosition?, into output: inout ByteBuffer) throws {
-        guard isAfterFormat, let header = try? EventHeader(decoding: format.span.bytes) else { return }
-        isAfterFormat = false
-        let encoded = walked.encoded()
-        let count = UInt64(EventHeader.byteCount + encoded.count + checksum.byteCount)
-        if let next, next.file == position.file, next.offset != position.offset + count { return }
+        guard cursor.isAfterFormat, let header = cursor.formatHeader else { return }
+        cursor.isAfterFormat = false
+        let encoded = cursor.walked.encoded()
+        let count = UInt64(EventHeader.byteCount + encoded.count + cursor.checksum.byteCount)
+        if let next, next.file == cursor.position.file, next.offset != cursor.position.offset + count { return }
         var event: [UInt8] = []
         PreviousGTIDsEvent.encode(
             encodedSet: encoded,
             in: EventEnvelope(
-                timestamp: header.timestamp, serverID: header.serverID, flags: .ignorable, position: .startingAt(position.offset),
-                checksum: checksum), into: &event)
+                timestamp: header.timestamp, serverID: header.serverID, flags: .ignorable, position: .startingAt(cursor.position.offset),
+                checksum: cursor.checksum), into: &event)
         // A place that leads to the next event comes after the PREVIOUS_GTIDS, whatever the size of the upstream's own.
-        if awaitedStart.map({ $0.isNextEvent || $0.isAhead }) != true, try getsFileEvents(eventBytes: count) {
+        if selection.awaitedStart.map({ $0.isNextEvent || $0.isAhead }) != true,
+            try selection.getsFileEvents(eventBytes: count, hasBegun: hasBegun)
+        {
             if !hasBegun { try correctPosition(nextIsFormat: false, into: &output) }
             write(event, into: &output)
-            replica.offset = position.offset + count
+            replica.offset = cursor.position.offset + count
             isHeadDue = false
         } else {
             isHeadDue = true
         }
-        fileHead = event
-        position.offset += count
+        cursor.fileHead = event
+        cursor.position.offset += count
     }
 }

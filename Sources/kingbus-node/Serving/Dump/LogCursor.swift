@@ -1,0 +1,147 @@
+import Common
+import Log
+
+/// The part of a dump that reads: its place in the committed log, and what is known there about the upstream's file.
+///
+/// It is a class, because its other properties are used while ``reader`` lends out bytes.
+final class LogCursor {
+    private let catalog: SegmentCatalog
+    private let committed: CommittedLog
+    private let checkpoints: DumpCheckpoints
+
+    // MARK: The place in the log
+
+    private(set) var segment: Segment
+    var reader: SegmentReader
+    /// The last entry with events that was entered.
+    private(set) var entryIndex: UInt64 = 0
+    /// Whether the current entry is a part of a transaction that has more parts.
+    private(set) var isInRun = false
+    /// Where the next event of the current entry stands.
+    var position: UpstreamPosition
+    /// The names that readers see of the files in ``segment``.
+    var names: ServedNames
+    /// The visible index at the last call of ``nextEntry()``.
+    private(set) var lastVisible: UInt64 = 0
+    /// Every transaction before the current place.
+    var walked: GTIDSet
+    /// From here on in the segment's file, the next checkpoint is due.
+    private var checkpointOffset: UInt64
+
+    // MARK: The upstream's file
+
+    private(set) var format: [UInt8]
+    /// The checksum of the file's events.
+    private(set) var checksum: ChecksumAlgorithm
+    /// Whether the last event was a FORMAT_DESCRIPTION. In the upstream's file, a PREVIOUS_GTIDS follows it, which is not stored.
+    var isAfterFormat = false
+    /// The PREVIOUS_GTIDS at the beginning of the file; nil if it is not known.
+    var fileHead: [UInt8]?
+    /// Whether ``fileHead`` is the same as for a dump that began with the segment.
+    private var hasReadHead: Bool
+
+    init(at start: ReplicaStart, catalog: SegmentCatalog, committed: CommittedLog, checkpoints: DumpCheckpoints) {
+        self.catalog = catalog
+        self.committed = committed
+        self.checkpoints = checkpoints
+        let (segment, checkpoint) = (start.segment, start.checkpoint)
+        self.segment = segment
+        reader = SegmentReader(segment: segment, at: checkpoint.offset, index: checkpoint.index)
+        names = ServedNames(segment.startState)
+        position = checkpoint.position
+        walked = checkpoint.executed
+        checkpointOffset = checkpoint.offset + checkpoints.distance
+        format = checkpoint.format
+        checksum = checkpoint.checksum
+        fileHead = checkpoint.fileHead
+        hasReadHead = start.awaited?.end == nil
+    }
+
+    /// Whether more is visible than has been read.
+    var isBehind: Bool { lastVisible < committed.visibleIndex }
+
+    // MARK: - Entries
+
+    /// Moves to the next entry of the segment.
+    ///
+    /// - Returns: nil if the segment has no further entry that is visible.
+    /// - Throws: ``LogError`` if the file cannot be read or is damaged.
+    func nextEntry() throws(LogError) -> EntryHeader? {
+        let visible = committed.visibleIndex
+        lastVisible = visible
+        return try reader.nextEntry(through: visible)
+    }
+
+    /// Begins an entry with events that ``nextEntry()`` has returned. ``position`` stays before it until ``move(to:in:)``.
+    ///
+    /// - Returns: where its first event stands.
+    func enter(_ header: EntryHeader) -> UpstreamPosition {
+        entryIndex = header.index
+        isInRun = header.chunk == .begin || header.chunk == .middle
+        return UpstreamPosition(file: names.name(of: header.file), offset: header.position)
+    }
+
+    /// Moves to the first event of the current entry.
+    func move(to start: UpstreamPosition, in header: EntryHeader) {
+        position = start
+        if reader.entryOffset >= checkpointOffset, header.chunk == .whole || header.chunk == .begin { noteCheckpoint(header) }
+    }
+
+    /// Lets later dumps begin with the current entry, of which nothing has been read yet.
+    private func noteCheckpoint(_ header: EntryHeader) {
+        checkpointOffset = reader.entryOffset + checkpoints.distance
+        guard hasReadHead else { return }
+        checkpoints.note(
+            DumpCheckpoint(
+                segmentIndex: segment.firstIndex, index: header.index, offset: reader.entryOffset, position: position, executed: walked,
+                format: format, checksum: checksum, fileHead: fileHead))
+    }
+
+    // MARK: - Segments
+
+    /// The segment after the current one; nil if none was visible at the last call of ``nextEntry()``.
+    ///
+    /// - Throws: ``DumpFailure/gap`` if entries are missing before it.
+    func nextSegment() throws(DumpFailure) -> Segment? {
+        guard let next = catalog.segment(after: segment), next.firstIndex <= lastVisible else { return nil }
+        // A follower that lacked what the cluster has purged has begun a new log.
+        guard segment.isFollowed(by: next) else { throw DumpFailure.gap }
+        return next
+    }
+
+    /// Moves to the beginning of a segment that ``nextSegment()`` has returned.
+    func enter(_ next: Segment) {
+        // This includes skipped transactions, which have no events.
+        walked = next.startState.executed
+        segment = next
+        reader = SegmentReader(segment: next)
+        checkpointOffset = checkpoints.distance
+        names = ServedNames(next.startState)
+        format = next.startState.formatDescription
+        checksum = next.startState.checksum
+    }
+
+    // MARK: - Events
+
+    /// The header of ``format``; nil if there is none.
+    var formatHeader: EventHeader? {
+        let format = format
+        return try? EventHeader(decoding: format.span.bytes)
+    }
+
+    /// Takes note of the FORMAT_DESCRIPTION with which one of the upstream's files begins.
+    ///
+    /// - Throws: ``CodecError`` if the event cannot be read.
+    func beginFile(with event: RawSpan) throws(CodecError) {
+        format = event.array
+        checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
+        isAfterFormat = true
+        fileHead = nil
+        hasReadHead = true
+    }
+
+    /// The error for bytes of the current segment that cannot be right.
+    func damaged(_ reason: String) -> LogError {
+        LogError(.corruption, file: segment.path, reason)
+    }
+}
