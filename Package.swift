@@ -70,6 +70,7 @@ let package = Package(
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
                 .product(name: "Yams", package: "Yams"),
             ],
+            resources: [.embedInCode("Admin/Page/index.html"), .embedInCode("Admin/Page/page.css"), .embedInCode("Admin/Page/page.js")],
             swiftSettings: settings
         ),
         .executableTarget(

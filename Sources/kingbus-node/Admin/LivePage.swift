@@ -5,11 +5,17 @@ import NIOCore
 
 /// `GET /`: a page that shows the cluster live.
 ///
-/// It is one file without outside assets. It contains no secret, so it needs no token. Its script asks for a token if the API needs one.
+/// The build embeds the files of the folder `Page`, and the browser gets them as one document without outside assets.
+/// It contains no secret, so it needs no token. Its script asks for a token if the API needs one.
 enum LivePage {
     static let answer = AdminAnswer(
         status: .ok, contentType: "text/html; charset=utf-8", body: ByteBuffer(string: html),
         headers: [.contentSecurityPolicy: policy, .referrerPolicy: "no-referrer"])
+
+    /// What the browser shows before the first answer. The script fills `content`.
+    private static let markup = String(decoding: PackageResources.index_html, as: UTF8.self)
+    static let style = String(decoding: PackageResources.page_css, as: UTF8.self)
+    static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
 
     static let html = markup.replacing("/*STYLE*/", with: style).replacing("/*SCRIPT*/", with: script)
 
