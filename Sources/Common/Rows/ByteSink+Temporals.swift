@@ -76,16 +76,8 @@ extension ByteSink {
         if seconds == 0 {
             append(year: 0, month: 0, day: 0)
         } else {
-            // Days since 0000-03-01, in eras of 400 years.
-            let days = dayNumber + 719_468
-            let era = days / 146_097
-            let dayOfEra = days % 146_097
-            let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-            let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-            let shiftedMonth = (5 * dayOfYear + 2) / 153
-            let month = shiftedMonth < 10 ? shiftedMonth + 3 : shiftedMonth - 9
-            append(
-                year: yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month: month, day: dayOfYear - (153 * shiftedMonth + 2) / 5 + 1)
+            let date = civilDate(daysSince1970: dayNumber)
+            append(year: date.year, month: date.month, day: date.day)
         }
         append(UInt8(ascii: " "))
         append(hour: second / 3600, minute: second / 60 % 60, second: second % 60)

@@ -74,7 +74,7 @@ extension ByteSink {
     }
 
     fileprivate mutating func appendDateAndTime(_ seconds: UInt64) {
-        let (year, month, day) = Self.civilDate(daysSince1970: seconds / Self.secondsPerDay)
+        let (year, month, day) = civilDate(daysSince1970: seconds / Self.secondsPerDay)
         let second = seconds % Self.secondsPerDay
         if year > 9999 { append(decimal: year / 10_000) }
         _ = append(capacity: 19) { space in
@@ -92,20 +92,6 @@ extension ByteSink {
             put(second % 60, at: 17, behind: UInt8(ascii: ":"))
             return 19
         }
-    }
-
-    /// The Gregorian date, calculated with years that begin in March, so that the leap day is the last day of its year.
-    private static func civilDate(daysSince1970 days: UInt64) -> (year: UInt64, month: UInt64, day: UInt64) {
-        let daysPerEra: UInt64 = 146_097  // 400 years
-        let shifted = days + 719_468  // since 0000-03-01
-        let era = shifted / daysPerEra
-        let dayOfEra = shifted % daysPerEra
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let marchMonth = (5 * dayOfYear + 2) / 153
-        let day = dayOfYear - (153 * marchMonth + 2) / 5 + 1
-        let month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
-        return (yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month, day)
     }
 
     /// The first `limit` characters of a text on one line: white space is combined, control characters become `?`, and `…` stands for the
