@@ -1,4 +1,5 @@
 import Glibc
+import TestSupport
 import Testing
 
 /// A primary, three nodes whose disks a test can stall, and a replica that reads only from n3. They stop when the last reference is released.

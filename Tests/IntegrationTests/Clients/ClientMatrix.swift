@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// All kinds of clients that read a MySQL binlog, connected to a cluster. One event after the other happens to the cluster.

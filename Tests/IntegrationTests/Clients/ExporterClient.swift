@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// mysqld_exporter. It queries its node each time that a client requests its metrics.
 final class ExporterClient: MatrixClient {

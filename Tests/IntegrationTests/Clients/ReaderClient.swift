@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A program that reads from one node until the connection ends, and writes what it reads to files of a folder.
 final class ReaderClient: MatrixClient {

@@ -1,3 +1,5 @@
+import TestSupport
+
 /// A MySQL replica, which knows all nodes unless it reads by file and position.
 struct ReplicaClient: MatrixClient {
     let name: String

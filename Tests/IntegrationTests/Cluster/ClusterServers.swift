@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 /// A primary, a cluster of three nodes, and a replica for each node, which may change to any other node. All stop when the last reference is

@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// Clients that write numbers to the server that the cluster reports as the primary. They record each number whose commit was reported to them.
 final class FailoverClients: Sendable {

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 /// MySQL servers, and three nodes that choose the primary among them. All stop when the last reference is released. The first server is db1.

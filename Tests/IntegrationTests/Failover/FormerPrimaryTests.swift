@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// How a former primary becomes a replica, and what happens to the transactions that only it has.

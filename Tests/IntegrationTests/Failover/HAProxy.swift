@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A real HAProxy with the configuration of `docs/failover.md`, on free ports of 127.0.0.1. It stops when the last reference is released.
 final class HAProxy: Sendable {

@@ -1,5 +1,6 @@
 import Foundation
 import FoundationNetworking
+import TestSupport
 
 /// The health of a node and of its cluster, as `GET /v1/status` reports it.
 struct NodeReport: Decodable {

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Carries out a plan on real servers: sets them up as the manual says, changes their settings, and causes the fault. After each of these, the

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `binlog-inspect mysql://…` and `--follow`, on servers as they run.

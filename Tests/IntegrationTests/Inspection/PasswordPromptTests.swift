@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 /// The state of the terminal after a program has asked for a password, also if nobody answers.

@@ -1,3 +1,5 @@
+import TestSupport
+
 /// How long it took until another node committed new events, for each time that the leader was lost.
 struct LeaderChanges: CustomStringConvertible {
     private(set) var waits: [Duration] = []

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A primary and three nodes, each on a machine of its own in a `NamespaceNetwork`.

@@ -1,3 +1,5 @@
+import TestSupport
+
 /// A client that continuously commits small rows on the primary. The tests write nothing else to its binlog, so the row with the ID 7 is the
 /// primary's seventh transaction.
 struct NetworkRows {

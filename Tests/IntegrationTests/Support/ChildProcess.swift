@@ -2,6 +2,7 @@ import Dispatch
 import Foundation
 import Glibc
 import Synchronization
+import TestSupport
 
 /// How a process ended.
 enum ExitStatus: Equatable, Sendable {

@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A real MySQL server with GTIDs and a binlog, on a free port of 127.0.0.1, in a folder of its own. It stops, and its folder is removed, when the
 /// last reference is released.

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestSupport
 
 /// A cluster of three nodes, n1 to n3, on free ports of 127.0.0.1. They stop when the last reference is released.
 ///

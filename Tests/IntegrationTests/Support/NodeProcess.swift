@@ -1,6 +1,7 @@
 import Foundation
 import FoundationNetworking
 import Synchronization
+import TestSupport
 
 /// A kingbus-node on free ports of 127.0.0.1. If its flags do not name other members, it is a cluster of its own. It stops when the last reference is
 /// released.

@@ -1,4 +1,5 @@
 import Glibc
+import TestSupport
 
 /// A session of a user without a password on a MySQL server. It replaces the stock client, because the start of a program takes longer than most
 /// statements. It blocks its thread.

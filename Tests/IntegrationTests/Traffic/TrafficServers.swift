@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A primary, a node that reads from it, and two replicas of the node. All of them have received transactions of every shape.

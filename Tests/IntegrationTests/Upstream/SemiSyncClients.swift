@@ -1,4 +1,5 @@
 import Synchronization
+import TestSupport
 import Testing
 
 /// Clients of a semi-synchronous primary. They record which commits are reported to them, and how long after the kill of a server the next commit is

@@ -3,6 +3,7 @@ import Logging
 import MySQLClient
 import NIOCore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node

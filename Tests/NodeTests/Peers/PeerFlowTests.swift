@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node
@@ -25,7 +26,7 @@ import Testing
             first.send([first.append([entry], to: second)])
             try await eventually { second.heard.withLock { $0.order.count } > 8 }
             first.send([OutgoingMessage(message: first.message(to: second, Self.heartbeat))])
-            try await eventually(within: 60) { second.heard.withLock { $0.messages.count } == before + 2 }
+            try await eventually(within: .seconds(60)) { second.heard.withLock { $0.messages.count } == before + 2 }
             let heard = second.heard.withLock { Array($0.messages[before...]) }
             hasPassed = heard[0].message.body == Self.heartbeat && heard[1].entries.first?.header == entry.header
         }

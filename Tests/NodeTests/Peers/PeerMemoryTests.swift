@@ -3,6 +3,7 @@ import Foundation
 import Log
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node

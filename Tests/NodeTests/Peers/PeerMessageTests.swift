@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node
@@ -57,7 +58,7 @@ import Testing
         let entries = [maker.entry(5), large, maker.entry(0), maker.entry(7), maker.entry(8)]
             .sorted { $0.header.index < $1.header.index }
         first.send([first.append(entries, to: second)])
-        try await eventually(within: 60) { second.heard.withLock { $0.messages.flatMap(\.entries).count } == entries.count }
+        try await eventually(within: .seconds(60)) { second.heard.withLock { $0.messages.flatMap(\.entries).count } == entries.count }
         let parts = second.heard.withLock { $0.messages }
         #expect(parts.flatMap(\.entries).map(\.header) == entries.map(\.header))
         #expect(parts.count > 1)
@@ -74,7 +75,7 @@ import Testing
         var maker = SampleEntries()
         let payload = SampleEntries.payload(Int(PeerFrame.maxPayloadBytesInMemory) + (1 << 20))
         first.send([first.append([maker.entry(.bytes(payload), kind: .events, chunk: chunk)], to: second)])
-        try await eventually(within: 60) { second.heard.withLock { $0.messages.count } == 1 }
+        try await eventually(within: .seconds(60)) { second.heard.withLock { $0.messages.count } == 1 }
         #expect(second.heard.withLock { $0.messages[0].entries.map { SampleEntries.bytes($0).count } } == [payload.count])
         await PeerNode.close(first, second)
     }

@@ -7,8 +7,8 @@ import NIOEmbedded
 import NIOPosix
 import Raft
 import Synchronization
-import Testing
 import TestSupport
+import Testing
 
 @testable import kingbus_node
 

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import Synchronization
+import TestSupport
 
 @testable import kingbus_node
 
@@ -132,16 +133,5 @@ final class PeerNode: Sendable {
         let core = entries.map { coreEntry(term: $0.header.term, payloadBytes: $0.header.payloadLength) }
         let body = Message.Body.append(Append(previous: previous, entries: core, commitIndex: 1))
         return OutgoingMessage(message: message(to: other, body), entries: inMemory ? entries : entries.map { _ in nil })
-    }
-}
-
-/// Waits until the condition holds.
-func eventually(
-    within seconds: Double = 120, _ condition: @Sendable () async throws -> Bool, file: String = #fileID, line: Int = #line
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try await !condition() {
-        guard ContinuousClock.now < deadline else { throw PeerError(.timeout, "it did not happen in time (\(file):\(line))") }
-        try await Task.sleep(for: .milliseconds(5))
     }
 }

@@ -4,6 +4,7 @@ import NIOCore
 import NIOEmbedded
 import NIOSSL
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Log
+import TestSupport
 import Testing
 
 @testable import kingbus_node

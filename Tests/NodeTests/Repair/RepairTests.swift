@@ -2,6 +2,7 @@ import Common
 import Foundation
 import Log
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import kingbus_node

@@ -1,8 +1,8 @@
 /// A condition did not come true, or a process did not end, in time.
-struct TimedOut: Error, CustomStringConvertible {
-    let description: String
+package struct TimedOut: Error, CustomStringConvertible {
+    package let description: String
 
-    init(_ what: String, _ deadline: Duration, lastError: (any Error)? = nil) {
+    package init(_ what: String, _ deadline: Duration, lastError: (any Error)? = nil) {
         description = "waited \(deadline) in vain for \(what)" + (lastError.map { "; the last error was: \($0)" } ?? "")
     }
 }
@@ -13,16 +13,18 @@ struct TimedOut: Error, CustomStringConvertible {
 ///
 /// An error that the condition throws counts as "not yet".
 ///
-/// - Parameter deadline: when to give up; far more than it takes, since other processes may need the machine.
+/// - Parameters:
+///   - what: completes "waited in vain for …"; nil names the place of the call.
+///   - deadline: when to give up; far more than it takes, since other processes may need the machine.
 /// - Throws: `TimedOut`, with the condition's last error.
-func eventually(
-    _ what: String, within deadline: Duration = .seconds(120), pausingUpTo maxPause: Duration = .milliseconds(500),
-    isolation: isolated (any Actor)? = #isolation,
+package func eventually(
+    _ what: String? = nil, within deadline: Duration = .seconds(120), pausingUpTo maxPause: Duration = .milliseconds(500),
+    file: String = #fileID, line: Int = #line, isolation: isolated (any Actor)? = #isolation,
     _ condition: () async throws -> Bool
 ) async throws {
     let clock = ContinuousClock()
     let end = clock.now + deadline
-    var pause = Duration.milliseconds(20)
+    var pause = Duration.milliseconds(5)
     while true {
         let start = clock.now
         var lastError: (any Error)?
@@ -31,7 +33,7 @@ func eventually(
         } catch {
             lastError = error
         }
-        guard clock.now < end else { throw TimedOut(what, deadline, lastError: lastError) }
+        guard clock.now < end else { throw TimedOut(what ?? "the condition at \(file):\(line)", deadline, lastError: lastError) }
         // Without pauses, the checks would take processor time from the work that they wait for. So a slow check is followed by a longer pause.
         let work: Duration = start.duration(to: clock.now)
         try await clock.sleep(for: min(maxPause, max(pause, work * 3)))
