@@ -95,13 +95,17 @@ let package = Package(
         .target(name: "ToolArguments", dependencies: ["Common", argumentParser], swiftSettings: settings),
         .target(
             name: "BinlogInput", dependencies: ["Common", "Log", "MySQLClient", "ToolArguments", argumentParser], swiftSettings: settings),
+        // Names of time zones need all of Foundation, with 38 MB of ICU's data. This is a module of its own so that kingbus-ctl does not link it.
+        .target(
+            name: "FilterArguments", dependencies: ["BinlogInput", "Common", "ToolArguments", argumentParser], swiftSettings: settings),
         .executableTarget(
-            name: "binlog-inspect", dependencies: ["BinlogInput", "Common", "Log", "MySQLClient", "ToolArguments", argumentParser],
+            name: "binlog-inspect",
+            dependencies: ["BinlogInput", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser],
             swiftSettings: settings),
         .executableTarget(
             name: "flashback",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
@@ -144,10 +148,13 @@ let package = Package(
         .target(name: "TestSupport", dependencies: ["Common", "Log"], path: "Tests/TestSupport", swiftSettings: settings),
         .testTarget(
             name: "InspectTests",
-            dependencies: ["binlog-inspect", "BinlogInput", "Common", "Log", "TestSupport", "ToolArguments", argumentParser],
+            dependencies: [
+                "binlog-inspect", "BinlogInput", "Common", "FilterArguments", "Log", "TestSupport", "ToolArguments", argumentParser,
+            ],
             swiftSettings: settings),
         .testTarget(
-            name: "FlashbackTests", dependencies: ["flashback", "BinlogInput", "Common", "TestSupport", "ToolArguments", argumentParser],
+            name: "FlashbackTests",
+            dependencies: ["flashback", "BinlogInput", "Common", "FilterArguments", "TestSupport", "ToolArguments", argumentParser],
             swiftSettings: settings),
         .testTarget(
             name: "CtlTests",

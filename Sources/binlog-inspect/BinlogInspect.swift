@@ -1,6 +1,7 @@
 import ArgumentParser
 import BinlogInput
 import Common
+import FilterArguments
 import Glibc
 import Log
 import MySQLClient

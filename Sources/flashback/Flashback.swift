@@ -2,6 +2,7 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import FilterArguments
 import Glibc
 import MySQLClient
 import ToolArguments

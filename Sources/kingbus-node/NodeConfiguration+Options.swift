@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
-import Foundation
+import FoundationEssentials
+import Glibc
 import Logging
 import MySQLClient
 import ToolArguments

@@ -1,5 +1,6 @@
 import ArgumentParser
 import BinlogInput
+import FilterArguments
 import Testing
 import ToolArguments
 

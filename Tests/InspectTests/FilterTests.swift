@@ -1,9 +1,10 @@
 import BinlogInput
 import Common
+import FilterArguments
 import Foundation
 import Synchronization
-import Testing
 import TestSupport
+import Testing
 import ToolArguments
 
 @testable import binlog_inspect

@@ -1,9 +1,10 @@
 import ArgumentParser
 import BinlogInput
 import Common
+import FilterArguments
 import Foundation
-import Testing
 import TestSupport
+import Testing
 import ToolArguments
 
 /// The time for what people write themselves: conditions, sets of GTIDs and schemas.

@@ -1,8 +1,9 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import Testing
+import FilterArguments
 import TestSupport
+import Testing
 
 @testable import binlog_inspect
 

@@ -1,4 +1,5 @@
 import BinlogInput
+import FilterArguments
 import Foundation
 import Testing
 

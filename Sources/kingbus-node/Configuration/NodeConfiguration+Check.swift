@@ -1,4 +1,4 @@
-import Foundation
+import FoundationEssentials
 
 extension NodeConfiguration {
     /// Reads the files that a start reads, and changes nothing: `--check-config`.

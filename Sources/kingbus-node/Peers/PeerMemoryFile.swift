@@ -1,4 +1,4 @@
-import Foundation
+import FoundationEssentials
 import Raft
 
 /// Stores what members have reported about their data directories, for the next run of this process.

@@ -1,6 +1,7 @@
 import ArgumentParser
+import BinlogInput
 import Common
-import Foundation
+import FoundationEssentials
 
 /// The options that select transactions and changes.
 package struct FilterOptions: ParsableArguments {
