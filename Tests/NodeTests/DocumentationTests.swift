@@ -1,9 +1,10 @@
+import Common
 import Foundation
 import Testing
 
 /// Compares the pages in `docs` with the sources.
 ///
-/// It reads the sources as text, because there is no list of all alerts, metrics and variables that a program could ask for.
+/// It reads the sources as text, because there is no list of all metrics and variables that a program could ask for.
 @Suite struct DocumentationTests {
     private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 
@@ -64,17 +65,9 @@ import Testing
     }
 
     @Test func `the pages for operators have every alert`() throws {
-        let code = try Self.code(in: "Sources/kingbus-node")
-        // These codes are not alerts. The node ends a connection with them for a reason of its own, or answers a request.
-        let others: Set = [
-            "not_leader", "stopped", "earlier_candidate", "compression", "not_written", "not_purged", "not_caught_up",
-        ]
-        let upstream = try Self.matches(#"\.(?:retry|refused|blocked|barred)\(\s*"([a-z_]+)""#, in: code)
-            .union(Self.matches(#"Code = "([a-z_]+)""#, in: code)).subtracting(others)
-        let alerts = try Self.matches(#"AlertAnswer\(\s*code: "([a-z_]+)""#, in: code)
-        #expect(upstream.count > 20 && alerts.count > 4)
+        let alerts = Set(AlertCode.allCases.map(\.rawValue))
         for page in ["docs/reference.md", "docs/operating.md"] {
-            #expect(try Self.missing(alerts.union(upstream.map { "upstream_" + $0 }), in: page) == [])
+            #expect(try Self.missing(alerts, in: page) == [])
         }
     }
 

@@ -1,3 +1,5 @@
+import Common
+
 /// `GET /v1/status`: the cluster, as the node that answers sees it.
 public struct StatusAnswer: Codable, Hashable, Sendable {
     /// The release of the node that answers.
@@ -67,9 +69,6 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
 
 /// Something that needs a person's attention.
 public struct AlertAnswer: Codable, Hashable, Sendable {
-    /// The code of the only alert of a node that was removed from its cluster.
-    public static let memberRemoved: String = "member_removed"
-
     /// For programs, in snake case.
     public var code: String
     public var message: String
@@ -81,4 +80,9 @@ public struct AlertAnswer: Codable, Hashable, Sendable {
         self.message = message
         self.hint = hint
     }
+
+    package init(code: AlertCode, message: String, hint: String) { self.init(code: code.rawValue, message: message, hint: hint) }
+
+    /// Whether this is an alert with the code.
+    package func has(_ code: AlertCode) -> Bool { self.code == code.rawValue }
 }

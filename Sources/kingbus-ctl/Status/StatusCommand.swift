@@ -62,14 +62,14 @@ extension StatusAnswer {
     var hasLeader: Bool { !(leader ?? "").isEmpty }
 
     /// The alert of a node that was removed from its cluster; nil for a member.
-    var removal: AlertAnswer? { alerts.first { $0.code == AlertAnswer.memberRemoved } }
+    var removal: AlertAnswer? { alerts.first { $0.has(.memberRemoved) } }
 
     /// Everything that needs attention, worst first; empty if the cluster is healthy.
     var complaints: [String] {
         // A removed node does not know the state of the cluster.
         if let removal { return [removal.message.withHint(removal.hint)] }
         var complaints: [String] = []
-        if !hasLeader { complaints.append(alerts.first { $0.code == "no_leader" }?.message ?? "there is no leader") }
+        if !hasLeader { complaints.append(alerts.first { $0.has(.noLeader) }?.message ?? "there is no leader") }
         for member in members where !member.reachable { complaints.append("member \(member.name) is not reachable") }
         if let host = upstream.host, !host.isEmpty, upstream.state != .running {
             complaints.append("the upstream \(host) is \(upstream.state)" + (upstream.reason.map { ": \($0)" } ?? ""))

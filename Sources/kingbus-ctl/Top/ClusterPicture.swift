@@ -114,7 +114,7 @@ struct ClusterPicture {
                 status.members[position].appliedIndex = source.status?.appliedIndex
             } else if let address = Self.address(of: member, scheme: endpoint), let source = sources[address], isSilent(source, at: now) {
                 status.members[position].reachable = false
-                alerts.removeAll { $0.code == "member_unreachable" && $0.message.hasPrefix("member \(member.name) ") }
+                alerts.removeAll { $0.has(.memberUnreachable) && $0.message.hasPrefix("member \(member.name) ") }
                 alerts.append(Self.alert(member, address, source.failure, isHeard: member.reachable && member.name != status.node))
             }
         }
@@ -140,7 +140,7 @@ struct ClusterPicture {
 
     private static func alert(_ member: MemberStatus, _ address: String, _ failure: ClusterError?, isHeard: Bool) -> AlertAnswer {
         AlertAnswer(
-            code: "member_unreachable",
+            code: .memberUnreachable,
             message: "member \(member.name) does not answer: \(failure?.message ?? address)"
                 + (isHeard ? "; other members heard it in the last seconds" : ""),
             hint: isHeard

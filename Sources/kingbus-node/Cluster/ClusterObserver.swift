@@ -113,9 +113,6 @@ struct ClusterObserver: Sendable {
 
     // MARK: - This node's alerts
 
-    /// The code of an alert about a disk that is nearly full.
-    private static let diskSpace = "disk_space"
-
     private func alerts(_ state: LogState) -> [AlertAnswer] {
         var alerts: [AlertAnswer] = []
         let isLeader = consensus.currentRole.isLeader
@@ -123,7 +120,7 @@ struct ClusterObserver: Sendable {
         if space.isLow {
             alerts.append(
                 AlertAnswer(
-                    code: Self.diskSpace, message: "\(log.directory) has \(space.shortage)\(isLeader ? ": ingest is paused" : "")",
+                    code: .diskSpace, message: "\(log.directory) has \(space.shortage)\(isLeader ? ": ingest is paused" : "")",
                     hint: isLeader
                         ? "Free space on that disk; ingest then continues by itself."
                         : "Free space on that disk. Once it is full, this node stores nothing more, and its replicas get nothing new."))
@@ -131,7 +128,7 @@ struct ClusterObserver: Sendable {
         if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
             alerts.append(
                 AlertAnswer(
-                    code: "disk_stalled",
+                    code: .diskStalled,
                     message: "the disk of \(log.directory) has not finished a write for \(log.stalledNanoseconds / 1_000_000_000) s",
                     hint: "Check the disk. The node ends after \(DiskGuard.maxStallNanoseconds / 1_000_000_000) s if it does not go on."))
         }
@@ -141,7 +138,7 @@ struct ClusterObserver: Sendable {
         if upstream.status.fullDisks.contains(.others) {
             alerts.append(
                 AlertAnswer(
-                    code: Self.diskSpace,
+                    code: .diskSpace,
                     message: "ingest is paused: the disks of so many members are nearly full that no majority could store more",
                     hint: "Free space on their disks; ingest then continues by itself."))
         }
@@ -163,7 +160,7 @@ struct ClusterObserver: Sendable {
                 let member = state.membership.members.first(where: { memberID($0) == unreached.id })
             else { return nil }
             return AlertAnswer(
-                code: "member_one_way",
+                code: .memberOneWay,
                 message:
                     "member \(member.name) sends reports, but cannot be reached at \(unreached.address) and gets no events: \(unreached.reason)",
                 hint: "If it has moved, set its new address: kingbus-ctl members add \(member.name) HOST:PORT.")
@@ -175,7 +172,7 @@ struct ClusterObserver: Sendable {
         guard let first = log.catalog.segments().first?.firstIndex else { return [] }
         return state.settings.consumers.filter { $0.neededIndex < first }.map { consumer in
             AlertAnswer(
-                code: "consumer_purged",
+                code: .consumerPurged,
                 message:
                     "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it",
                 hint:

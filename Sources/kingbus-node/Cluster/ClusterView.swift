@@ -50,7 +50,7 @@ struct ClusterView: PrimaryWitnesses, Sendable {
 
     /// Whether a member is reachable and has not reported any damage to its log.
     func isSound(_ member: Member) -> Bool {
-        isReachable(member) && report(of: member)?.alerts.contains { $0.code == AlertAnswer.segmentDamaged } == false
+        isReachable(member) && report(of: member)?.alerts.contains { $0.has(.segmentDamaged) } == false
     }
 
     private func isSelf(_ member: Member) -> Bool { member.name == own.name && member.incarnation == own.incarnation }
@@ -205,7 +205,7 @@ struct ClusterView: PrimaryWitnesses, Sendable {
                 + "lost, kingbus-ctl recover --help shows how to continue without them."
         // A node keeps such a connection only to a primary whose commits wait for the cluster.
         let effect = own.canPull == true ? ", so commits at the primary wait until a majority of the nodes runs" : ""
-        return [AlertAnswer(code: "no_leader", message: "there is no leader" + effect, hint: hint)]
+        return [AlertAnswer(code: .noLeader, message: "there is no leader" + effect, hint: hint)]
     }
 
     private func alerts(of member: Member) -> [AlertAnswer] {
@@ -214,7 +214,7 @@ struct ClusterView: PrimaryWitnesses, Sendable {
             let runs = isReachable(member) ? "runs" : "last ran"
             return [
                 AlertAnswer(
-                    code: "member_outdated",
+                    code: .memberOutdated,
                     message: "member \(member.name) \(runs) \(report.version), which cannot read the cluster's log",
                     hint: "Install release \(featureLevel.release) or newer there, and start it again.")
             ]
@@ -223,7 +223,7 @@ struct ClusterView: PrimaryWitnesses, Sendable {
             let silence = heard[memberID(member)].map { " for \((now - $0.at).nanoseconds / 1_000_000_000) s" } ?? " yet"
             return [
                 AlertAnswer(
-                    code: "member_unreachable", message: "member \(member.name) is not reachable: it has not sent a report\(silence)",
+                    code: .memberUnreachable, message: "member \(member.name) is not reachable: it has not sent a report\(silence)",
                     hint: "Check that kingbus-node runs there, and that \(own.name) can connect to \(member.peerAddress).")
             ]
         }
@@ -235,7 +235,7 @@ struct ClusterView: PrimaryWitnesses, Sendable {
         refusals.map {
             // In all other cases the message itself says what to do.
             AlertAnswer(
-                code: "member_refused", message: "member \($0.name) refuses this node: \($0.message)",
+                code: .memberRefused, message: "member \($0.name) refuses this node: \($0.message)",
                 hint: $0.code == PeerError.Code.notFounded.rawValue ? featureLevel.beginningHint : "")
         }
     }

@@ -130,7 +130,7 @@ extension AlertAnswer {
     /// The alert of a node that was removed from its cluster.
     init(removed name: String) {
         self.init(
-            code: Self.memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
+            code: .memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
             hint:
                 "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join instead of --initial-cluster."
         )

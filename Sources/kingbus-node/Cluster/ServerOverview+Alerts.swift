@@ -41,7 +41,7 @@ extension ServerOverview {
         guard settings.openPrimary == nil else { return nil }
         let waitsFor = cluster.failover.waitsFor
         return AlertAnswer(
-            code: "no_primary", message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
+            code: .noPrimary, message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
             hint:
                 "If it stays so, the other alerts show why. If another server should be the primary, name it with kingbus-ctl failover --to."
         )
@@ -52,7 +52,7 @@ extension ServerOverview {
             decision.reasonNotToReplace
             ?? (decision.candidates(besides: [server.name]).isEmpty ? "no other server can become the primary" : nil)
         return AlertAnswer(
-            code: "primary_gone",
+            code: .primaryGone,
             message: "\(server.name) does not answer, and is "
                 + (reason.map { "not replaced as the primary: \($0)" } ?? "being replaced as the primary"),
             hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover.")
@@ -64,13 +64,13 @@ extension ServerOverview {
         let lost = view.required.subtracting(facts.executed)
         if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
             return AlertAnswer(
-                code: "primary_closed", message: "\(name) has lost transactions: \(lost.brief)\(failure(at: server))",
+                code: .primaryClosed, message: "\(name) has lost transactions: \(lost.brief)\(failure(at: server))",
                 hint: "If it does not get them back by itself, make another server the primary with kingbus-ctl failover --force.")
         }
         if facts.isYetToBeOpened || facts.isReadOnly && settings.primary?.step == .leaving {
             let waitsFor = cluster.failover.waitsFor
             return AlertAnswer(
-                code: "primary_closed",
+                code: .primaryClosed,
                 message:
                     "\(name) is the primary, and not open for writes\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
                 hint: "")
@@ -79,7 +79,7 @@ extension ServerOverview {
         if facts.isReadOnly || facts.isOffline {
             let (state, variable) = facts.isReadOnly ? ("read-only", "read_only") : ("in offline mode", "offline_mode")
             return AlertAnswer(
-                code: "primary_closed", message: "\(name) is the primary, and \(state)",
+                code: .primaryClosed, message: "\(name) is the primary, and \(state)",
                 hint: Cure(["SET GLOBAL \(variable) = OFF"]).hint(at: name))
         }
         guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
@@ -89,7 +89,7 @@ extension ServerOverview {
             : facts.isLocked
                 ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
                 : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
-        return AlertAnswer(code: "primary_stuck", message: "\(name) is the primary, and its clients wait: \(reason)", hint: hint)
+        return AlertAnswer(code: .primaryStuck, message: "\(name) is the primary, and its clients wait: \(reason)", hint: hint)
     }
 
     /// Why commits at the primary do not wait for the cluster.
@@ -97,7 +97,7 @@ extension ServerOverview {
         // Kingbus switches semi-synchronous replication on right after the server was registered.
         guard server.name != added, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
         return AlertAnswer(
-            code: "primary_semi_sync",
+            code: .primarySemiSync,
             message:
                 "\(server.name) is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
             hint: facts.semiSyncReplicas > 1
@@ -111,7 +111,7 @@ extension ServerOverview {
         if settings.isAutomatic, !settings.mayChangeAutomatically(at: view.now), let first = settings.automaticChanges.first {
             let minutes = (first + FailoverSettings.automaticPeriod - view.now + 59) / 60
             return AlertAnswer(
-                code: "failover_paused",
+                code: .failoverPaused,
                 message:
                     "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so the next one is not replaced automatically",
                 hint: "This ends in \(minutes) min. If the primary fails before, replace it with kingbus-ctl failover.")
@@ -124,7 +124,7 @@ extension ServerOverview {
             "\($0.name): \(decision.reasonNotToChoose($0) ?? "it is more than \(FailoverDecision.nearSeconds) s behind")"
         }
         return AlertAnswer(
-            code: "no_candidate",
+            code: .noCandidate,
             message: "no server could take the place of \(primary.name) within seconds: "
                 + (others.isEmpty ? "no other one is registered" : reasons.joined(separator: "; ")),
             hint: "If no other alert shows what to do, register another replica with kingbus-ctl servers add.")
@@ -140,7 +140,7 @@ extension ServerOverview {
         let surplus = view.facts[name]?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
         return AlertAnswer(
-            code: "server_held", message: "\(name) waits for a person: \(reason)",
+            code: .serverHeld, message: "\(name) waits for a person: \(reason)",
             hint: reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name).")
     }
 
@@ -153,7 +153,7 @@ extension ServerOverview {
                     hint: Cure(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
             guard view.facts[name]?.isFull == true else { return nil }
-            return AlertAnswer(code: "server_login", message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
+            return AlertAnswer(code: .serverLogin, message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
         }
         let hint =
             switch error.code {
@@ -166,7 +166,7 @@ extension ServerOverview {
                 Cure(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
             default: "If this stays, check the account of Kingbus there, and read the server's error log."
             }
-        return AlertAnswer(code: "server_login", message: "\(name) does not let Kingbus log in: \(error.reason)", hint: hint)
+        return AlertAnswer(code: .serverLogin, message: "\(name) does not let Kingbus log in: \(error.reason)", hint: hint)
     }
 
     private static func fullHint(_ name: String) -> String {
@@ -180,11 +180,11 @@ extension ServerOverview {
         guard loginFailures[name] == nil else { return nil }
         guard cluster.members(reaching: name).isEmpty else {
             return AlertAnswer(
-                code: "server_unknown", message: "\(name) has not answered \(cluster.own.name) in the last seconds",
+                code: .serverUnknown, message: "\(name) has not answered \(cluster.own.name) in the last seconds",
                 hint: "If this stays, check the network between them, and the server's load.")
         }
         return AlertAnswer(
-            code: "server_unsuitable", message: "\(name) does not answer",
+            code: .serverUnsuitable, message: "\(name) does not answer",
             hint: "Start \(name) again. If it is gone for good, remove it with kingbus-ctl servers remove \(name).")
     }
 
@@ -205,7 +205,7 @@ extension ServerOverview {
                 "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE.",
             ]
         }
-        return AlertAnswer(code: "server_other", message: "\(name) is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "))
+        return AlertAnswer(code: .serverOther, message: "\(name) is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "))
     }
 
     private func serverID(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
@@ -214,7 +214,7 @@ extension ServerOverview {
             twin == settings.openPrimary?.name || twin < server.name || view.facts[twin] == nil
         else { return nil }
         return AlertAnswer(
-            code: "server_id", message: "\(server.name) has the server_id of \(twin), so each one skips the other's transactions",
+            code: .serverID, message: "\(server.name) has the server_id of \(twin), so each one skips the other's transactions",
             hint: facts.newServerID.hint(at: server.name))
     }
 
@@ -240,10 +240,10 @@ extension ServerOverview {
         let hint = findings.hint(at: server.name)
         guard hasObstacles, !isPrimary(server) else {
             return AlertAnswer(
-                code: "server_settings", message: "\(server.name) has settings that put commits at risk: \(findings.problems)", hint: hint)
+                code: .serverSettings, message: "\(server.name) has settings that put commits at risk: \(findings.problems)", hint: hint)
         }
         return AlertAnswer(
-            code: "server_unsuitable", message: "\(server.name) cannot become the primary: \(findings.problems)",
+            code: .serverUnsuitable, message: "\(server.name) cannot become the primary: \(findings.problems)",
             hint: hint + " If it is not meant to, give it the priority 0 with kingbus-ctl servers add.")
     }
 
@@ -251,7 +251,7 @@ extension ServerOverview {
     private func channel(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
         guard facts.channel == nil, settings.servers.count > 1, isPrimary(server) || facts.isReadOnly else { return nil }
         return AlertAnswer(
-            code: "server_replication", message: "\(server.name) has no settings for replication from the cluster",
+            code: .serverReplication, message: "\(server.name) has no settings for replication from the cluster",
             hint: Self.attach(server))
     }
 
@@ -266,7 +266,7 @@ extension ServerOverview {
         let name = server.name
         let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
         return AlertAnswer(
-            code: "server_writable", message: "\(name) accepts writes, and is not the primary",
+            code: .serverWritable, message: "\(name) accepts writes, and is not the primary",
             hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl failover --to \(name) --force. " : "")
                 + Cure(["SET GLOBAL super_read_only = ON"]).hint(at: name))
     }
@@ -277,14 +277,14 @@ extension ServerOverview {
         let errant = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
         guard errant.isEmpty else {
             return AlertAnswer(
-                code: "server_unsuitable",
+                code: .serverUnsuitable,
                 message: "\(name) has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
                 hint: "Kingbus looks at them while there is a primary.")
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
             return AlertAnswer(
-                code: "server_replication", message: "\(name) replicates from \(channel.source), and not from the cluster",
+                code: .serverReplication, message: "\(name) replicates from \(channel.source), and not from the cluster",
                 hint: Self.attach(server))
         }
         guard channel.isConnected, channel.isApplying else {
@@ -296,7 +296,7 @@ extension ServerOverview {
                     : channel.receiverErrorCode == .accessDenied ? Self.attach(server) : "If this stays, check that it reaches the nodes."
             let what = channel.isApplying ? "receive" : "apply"
             return AlertAnswer(
-                code: "server_replication",
+                code: .serverReplication,
                 message: "\(name) does not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint)
         }
         guard let progress = view.progress[name], channel.delaySeconds == 0, let lag = progress.lagSeconds(of: facts, behind: view.required)
@@ -306,7 +306,7 @@ extension ServerOverview {
         guard progress.stalledSeconds >= Self.stalledSeconds || lag > Self.behindSeconds else { return nil }
         let isIdle = channel.lagSeconds == 0 && facts.owned.isEmpty && decision.twin(of: name) == nil
         return AlertAnswer(
-            code: "server_behind",
+            code: .serverBehind,
             message: "\(name) is \(lag) s behind"
                 + (progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""),
             hint: isIdle
@@ -326,7 +326,7 @@ extension ServerOverview {
                 ? Self.attach(server)
                 : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
         return AlertAnswer(
-            code: "server_returning", message: "\(server.name) was the primary, and does not replicate again yet\(failure)", hint: hint)
+            code: .serverReturning, message: "\(server.name) was the primary, and does not replicate again yet\(failure)", hint: hint)
     }
 
     // MARK: - Replicas that are not registered
@@ -347,7 +347,7 @@ extension ServerOverview {
                 let owner = owners.first(where: { $0.serverID == reader.serverID && $0.serverUUID != uuid })
             else { return nil }
             return AlertAnswer(
-                code: "replica_server_id",
+                code: .replicaServerID,
                 message:
                     "the replica at \(reader.address) has the server_id \(owner.serverID) of \(owner.name), and skips its transactions",
                 hint:

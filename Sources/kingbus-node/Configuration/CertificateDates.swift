@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import NIOSSL
 
 /// The time in which the certificates in a file can be used.
@@ -33,7 +34,7 @@ struct CertificateDates: Hashable, Sendable {
         let isPeer = option.hasPrefix("peer-")
         let effect = now >= end && isPeer ? ", so this node cannot connect to the others" : ""
         return AlertAnswer(
-            code: "certificate_expires",
+            code: .certificateExpires,
             message: "the certificate \(file) of --\(option) \(now < end ? "expires" : "has expired") on \(endText)\(effect)",
             hint: "Replace the file, and send SIGHUP to kingbus-node.")
     }

@@ -1,14 +1,12 @@
 import ClusterAPI
+import Common
 
 extension AlertAnswer {
-    /// The code of an alert about a damaged file of the log.
-    static let segmentDamaged = "segment_damaged"
-
     init(_ damage: SegmentDamage, directory: String, isAlone: Bool) {
         let reason = damage.reason.map { ": \($0)" } ?? ", as was found before this start"
         let obstacle = damage.obstacle.map { "; \($0)" } ?? ""
         self.init(
-            code: Self.segmentDamaged, message: "\(damage.path) is damaged\(reason)\(obstacle)",
+            code: .segmentDamaged, message: "\(damage.path) is damaged\(reason)\(obstacle)",
             hint: isAlone
                 ? "Everything else is served. Stop the node, put the file back from a backup, and start it; or begin with an empty data "
                     + "directory, if the upstream still has all that the replicas need."

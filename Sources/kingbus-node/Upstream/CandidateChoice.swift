@@ -1,3 +1,4 @@
+import Common
 import NIOCore
 
 /// Chooses the candidate from which Kingbus pulls, and when to try again. It is a value without IO or a clock.
@@ -101,7 +102,7 @@ struct CandidateChoice: Sendable {
         if isNews { candidate.looks = 0 }
         // Wait longer for a server that seemed usable again and then sent nothing. Otherwise it would interrupt the dump of a working server every
         // few seconds.
-        let isFull = failure.code == UpstreamFailure.fullCode
+        let isFull = failure.alert == .upstreamTooManyConnections
         // A refusal after the greeting counts as a failed login, and connection_control delays each one longer.
         if isFull, failure.isBeforeGreeting {
             candidate.notBefore = now + Self.fullDelay
@@ -173,7 +174,7 @@ struct CandidateChoice: Sendable {
     /// replicates from this cluster, as an old primary does after a failover, or if it still catches up with its source.
     func complaints(whileServing current: Int) -> [UpstreamFailure] {
         candidates.prefix(current + 1).compactMap(\.failure).filter {
-            ($0.kind != .retry || $0.code == UpstreamFailure.fullCode) && $0.code != UpstreamFailure.followsCode && !$0.isCatchingUp
+            ($0.kind != .retry || $0.alert == .upstreamTooManyConnections) && $0.alert != .upstreamFollows && !$0.isCatchingUp
         }
     }
 

@@ -151,9 +151,9 @@ struct DumpAssembler {
         } catch let error as CodecError {
             throw .malformed(error)
         } catch let error as LogError {
-            throw .retry("spool", "an event too large for memory could not be written: \(error)", hint: "Free space there.")
+            throw .retry(.upstreamSpool, "an event too large for memory could not be written: \(error)", hint: "Free space there.")
         } catch {
-            throw .retry("malformed_stream", "the upstream's packets cannot be read: \(error)")
+            throw .retry(.upstreamMalformedStream, "the upstream's packets cannot be read: \(error)")
         }
     }
 
@@ -223,7 +223,7 @@ struct DumpAssembler {
             }
             return refusal(error)
         }
-        return .retry("dump_ended", "the upstream ended the dump")
+        return .retry(.upstreamDumpEnded, "the upstream ended the dump")
     }
 
     /// MySQL's replicas stop for good at this error, whatever its text.
@@ -231,22 +231,23 @@ struct DumpAssembler {
 
     private static func refusal(_ error: ErrorPacket) -> UpstreamFailure {
         let message = "the upstream ended the dump: \(error.code.rawValue) \(error.message)"
-        guard error.code.rawValue == fatalError else { return .retry("dump_error", message) }
+        guard error.code.rawValue == fatalError else { return .retry(.upstreamDumpError, message) }
         // As sql/rpl_source.cc and sql/rpl_binlog_sender.cc write them.
         if error.message.contains("same server_uuid") {
             return .refused(
-                UpstreamFailure.sameUUIDCode, message,
+                .upstreamSameServerUUID, message,
                 hint:
                     "Another cluster or replica has this cluster's server_uuid, as a copied data directory has. Stop it, or start it again with an empty data directory."
             )
         }
         if error.message.contains("max_allowed_packet") {
             return .refused(
-                "max_allowed_packet", message, hint: "Raise max_allowed_packet on the upstream: SET GLOBAL max_allowed_packet = 1073741824."
+                .upstreamMaxAllowedPacket, message,
+                hint: "Raise max_allowed_packet on the upstream: SET GLOBAL max_allowed_packet = 1073741824."
             )
         }
         return .refused(
-            "dump_error", message,
+            .upstreamDumpError, message,
             hint:
                 "Pull from another server, or repair this one's binary log. Kingbus asks again once a minute; kingbus-ctl upstream start asks at once."
         )
@@ -279,7 +280,7 @@ struct DumpAssembler {
         } catch {
             guard error.code == .checksumMismatch else { throw error }
             throw UpstreamFailure.blocked(
-                "checksum",
+                .upstreamChecksum,
                 "the \(header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) of the upstream has a wrong checksum",
                 hint: "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; start again with kingbus-ctl upstream start.")
         }
@@ -312,7 +313,7 @@ struct DumpAssembler {
     }
 
     private static let cutOff = UpstreamFailure.retry(
-        "cut_off", "the upstream's file ends inside a transaction: it was restarted while it wrote")
+        .upstreamCutOff, "the upstream's file ends inside a transaction: it was restarted while it wrote")
 
     private static func target(_ rotate: borrowing RotateEvent) throws -> UpstreamPosition {
         guard rotate.fileName.byteCount <= EntryHeader.maxFileNameBytes else {
@@ -420,7 +421,7 @@ struct DumpAssembler {
             return .outside
         case .whole: throw anonymous(header)
         case .aborts:
-            throw UpstreamFailure.retry("cut_off", "the upstream broke off a transaction: it was restarted while it wrote")
+            throw UpstreamFailure.retry(.upstreamCutOff, "the upstream broke off a transaction: it was restarted while it wrote")
         }
     }
 
@@ -432,7 +433,7 @@ struct DumpAssembler {
     private static func anonymous(_ message: String) -> UpstreamFailure {
         // The next dump would begin after the transaction, which would then be missing without an error.
         .barred(
-            "anonymous_transaction", message,
+            .upstreamAnonymousTransaction, message,
             hint:
                 "Set gtid_mode=ON there and provision the replicas anew; then begin behind that transaction: --start-gtid-set on an empty data directory, or kingbus-ctl upstream start, which leaves it out."
         )
@@ -483,7 +484,7 @@ struct DumpAssembler {
             var reader = ByteReader(event.trailer.span.bytes)
             guard try reader.uint32() == event.crc else {
                 throw UpstreamFailure.blocked(
-                    "checksum",
+                    .upstreamChecksum,
                     "the \(event.header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) of the upstream has a wrong checksum",
                     hint:
                         "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; start again with kingbus-ctl upstream start."

@@ -155,7 +155,7 @@ extension Standby.Situation.Leader {
         self =
             switch state {
             case .running: .pulls
-            case _ where failures.contains(UpstreamFailure.alertPrefix + UpstreamFailure.fullCode): .findsServerFull
+            case _ where failures.contains(AlertCode.upstreamTooManyConnections.rawValue): .findsServerFull
             case .connecting where failures.isEmpty: .connects
             default: .fails
             }

@@ -56,9 +56,9 @@ extension Upstream {
                 preconditionFailure("a connection that compares does not dump")
             }
             let end: (UpstreamFailure) -> Void = { [logger] failure in
-                if failure.code == UpstreamFailure.fullCode { return completion(.postponed) }
+                if failure.alert == .upstreamTooManyConnections { return completion(.postponed) }
                 // Kingbus can still pull with the connection that it has.
-                guard failure.code == UpstreamFailure.loginCode else { return completion(.failed(failure)) }
+                guard failure.alert == .upstreamLoginFailed else { return completion(.failed(failure)) }
                 logger.warning("the upstream's history is not compared with the log's: \(failure.message)")
                 completion(.noDifference)
             }

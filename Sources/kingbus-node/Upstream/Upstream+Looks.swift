@@ -74,7 +74,7 @@ extension Upstream {
                 completion(
                     result.mapError {
                         let endpoint = HostPort(host: host, port: port)
-                        return .retry("unreachable", "the upstream \(endpoint) cannot be reached: \(ConnectionReason.describe($0))")
+                        return .retry(.upstreamUnreachable, "the upstream \(endpoint) cannot be reached: \(ConnectionReason.describe($0))")
                     })
             }
     }
@@ -86,7 +86,7 @@ extension Upstream {
     /// - Parameter completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
     func look(at candidate: Int, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
         do { look(at: try makeTarget(candidate)) { completion($0, $1.facts) } } catch {
-            completion(.retry("settings", "the upstream's settings cannot be used: \(error)"), .init())
+            completion(.retry(.upstreamSettings, "the upstream's settings cannot be used: \(error)"), .init())
         }
     }
 

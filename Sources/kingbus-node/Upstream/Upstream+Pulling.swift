@@ -38,7 +38,7 @@ extension Upstream {
                 // Do not disconnect at once: consensus may still be handling the proposal.
                 return loop.execute { [self] in
                     guard let connection = self.connection, ObjectIdentifier(connection.handler) == handler else { return }
-                    disconnect(because: .retry("not_leader", "this node no longer leads"))
+                    disconnect(because: .ended("not_leader", "this node no longer leads"))
                 }
             }
             commitTimes.add(nanoseconds: UInt64((NIODeadline.now() - began).nanoseconds))
@@ -89,7 +89,7 @@ extension Upstream {
     func brokenPromise(_ settings: SemiSyncSettings) -> UpstreamFailure? {
         guard !settings.corrections.isEmpty else { return nil }
         return .blocked(
-            "semi_sync", "the upstream can report commits that are not stored here yet, because of its settings",
+            .upstreamSemiSync, "the upstream can report commits that are not stored here yet, because of its settings",
             hint: "Change them there, with SET PERSIST to keep them: \(settings.corrections.joined(separator: "; ")).")
     }
 

@@ -28,7 +28,7 @@ extension Upstream {
         completion: @escaping ([Answer]) -> Void
     ) {
         var answers = urls.map { url in
-            Answer(url: url, failure: .retry("silent", "the upstream \(url) has not answered in time"), facts: .init())
+            Answer(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) has not answered in time"), facts: .init())
         }
         var waiting = Set(answers.indices)
         guard !waiting.isEmpty else { return completion([]) }
@@ -183,8 +183,8 @@ extension Upstream {
         for answer in answers where answer.facts.executed != nil {
             let unwritten = unknown.committed(at: answer.facts.serverUUID)
             guard unwritten.isEmpty else {
-                return .blocked(
-                    "not_written", "the upstream \(answer.url) has yet to write \(unwritten)",
+                return UpstreamFailure(
+                    kind: .blocked, code: "not_written", message: "the upstream \(answer.url) has yet to write \(unwritten)",
                     hint: "Its next transactions will have these numbers, and would be missing here. Name only transactions that exist.")
             }
         }
@@ -194,8 +194,8 @@ extension Upstream {
             // If there is no version, the server has not answered at all.
             return answer.facts.version.isEmpty ? answer.failure?.message ?? notPurged : notPurged
         }
-        return .blocked(
-            "not_purged", reasons.isEmpty ? "no upstream is set" : reasons.joined(separator: "; "),
+        return UpstreamFailure(
+            kind: .blocked, code: "not_purged", message: reasons.isEmpty ? "no upstream is set" : reasons.joined(separator: "; "),
             hint: "Pull from a server that has the transactions, or accept the gap all the same with --force (\"force\": true).")
     }
 }

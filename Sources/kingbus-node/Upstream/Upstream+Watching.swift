@@ -55,14 +55,14 @@ extension Upstream {
                     self.connection?.variables = facts.variables
                     // The server treats a connection as a semi-synchronous replica only if it asked for that before its dump. So connect again.
                     guard connection.handler.facts.semiSync != nil || facts.semiSync == nil else {
-                        return disconnect(because: .retry("settings", "the upstream has semi-synchronous replication now"))
+                        return disconnect(because: .retry(.upstreamSettings, "the upstream has semi-synchronous replication now"))
                     }
                     self.connection?.semiSync = facts.semiSync
                 }
                 shared.withLock { $0.serverExecuted = executed }
                 noteAlone(GTIDSet(), at: connection.candidate)
                 // If the server does not report its sources, do not end the dump: the replica with its server_uuid may be a copy of it.
-                if let failure, failure.endsDump, failure.code != UpstreamFailure.followsCode || facts.sources != nil {
+                if let failure, failure.endsDump, failure.alert != .upstreamFollows || facts.sources != nil {
                     disconnect(because: failure)
                 }
                 return
@@ -74,7 +74,7 @@ extension Upstream {
             let alone = executed.subtracting(committed.snapshot.state.executed)
             guard watch.note(alone, at: connection.candidate) != nil || isAwaited else { return }
             standby?.end()
-            disconnect(because: .retry("moved", "the upstream \(connection.handler.endpoint) is another server now"))
+            disconnect(because: .retry(.upstreamMoved, "the upstream \(connection.handler.endpoint) is another server now"))
         }
     }
 
@@ -109,7 +109,7 @@ extension Upstream {
     private func takeBack(_ earlier: Int) {
         choice.takeBack(earlier, at: .now())
         logger.notice("an earlier candidate can be used again", metadata: ["upstream": "\(settings.urls[earlier])"])
-        disconnect(because: .retry(Self.returnCode, "an earlier candidate can be used again"))
+        disconnect(because: .ended(Self.returnCode, "an earlier candidate can be used again"))
     }
 
     // MARK: - Transactions that do not arrive
@@ -171,7 +171,7 @@ extension Upstream {
     func isAhead(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {
         let url = settings.urls[candidate]
         return .blocked(
-            "candidate_ahead", "\(url) has transactions that neither Kingbus nor the server that it reads from has: \(gtids)",
+            .upstreamCandidateAhead, "\(url) has transactions that neither Kingbus nor the server that it reads from has: \(gtids)",
             hint: "If it is the primary now, read from it: kingbus-ctl upstream set \(url). If not, they were written there by mistake.")
     }
 
@@ -179,7 +179,7 @@ extension Upstream {
 
     private func noteWaits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
         // A full server does not answer, and the commits that were seen there may be the reason.
-        guard failure?.code != UpstreamFailure.fullCode, watch.note(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
+        guard failure?.alert != .upstreamTooManyConnections, watch.note(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
         let failure = awaitsACK(candidate)
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }
@@ -188,7 +188,7 @@ extension Upstream {
     func awaitsACK(_ candidate: Int) -> UpstreamFailure {
         let url = settings.urls[candidate]
         return .blocked(
-            "candidate_waits", "commits at \(url) wait for an acknowledgement, but Kingbus reads from another server",
+            .upstreamCandidateWaits, "commits at \(url) wait for an acknowledgement, but Kingbus reads from another server",
             hint: "If it is the primary, read from it: kingbus-ctl upstream set \(url). If not, keep clients away from it, and switch"
                 + " semi-synchronous replication off there.")
     }

@@ -154,7 +154,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             self.term = term
             guard let term else {
                 lastTerm = nil
-                return disconnect(because: .retry("not_leader", "this node does not lead"))
+                return disconnect(because: .ended("not_leader", "this node does not lead"))
             }
             if term != lastTerm {
                 // Forget why an earlier leader could not pull. The cause may be gone; if not, this leader gets the same failure again.
@@ -177,7 +177,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             standby?.end()
             endLoginPauses()
             startOver()
-            disconnect(because: .retry("settings", "the upstream's settings changed"))
+            disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed"))
             // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection whose end
             // reports that, report it here.
             if connection == nil, consensus.isIngestBroken, let term { end(term) }
@@ -216,7 +216,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             standby?.end()
             standby = nil
             closeStalledLogins()
-            disconnect(because: .retry("stopped", "the node stops"))
+            disconnect(because: .ended("stopped", "the node stops"))
             reconsider()
         }
     }
@@ -266,7 +266,8 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         do { target = try makeTarget(candidate) } catch {
             failed(
                 candidate,
-                .blocked("settings", "the upstream's settings cannot be used: \(error)", hint: "Set them with kingbus-ctl upstream set."))
+                .blocked(
+                    .upstreamSettings, "the upstream's settings cannot be used: \(error)", hint: "Set them with kingbus-ctl upstream set."))
             return reconsider()
         }
         let settings = settings
@@ -397,7 +398,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
             }
         }
         // The dump of a leader that stood still ends in this way as soon as the next leader connects. That is not a fault.
-        guard failure.code == UpstreamFailure.sameUUIDCode else { return report(true) }
+        guard failure.alert == .upstreamSameServerUUID else { return report(true) }
         confirmLeadership(consensus.term, report)
     }
 

@@ -138,7 +138,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
         let quiet = NIODeadline.now() - lastActivity
         if quiet >= Self.patience(silence: silence, isSearching: isSearching), !isPaused {
             let what = phase == .login ? "has not answered the login" : "has sent nothing, not even a heartbeat,"
-            let failure = UpstreamFailure.retry("silent", "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s")
+            let failure = UpstreamFailure.retry(
+                .upstreamSilent, "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s")
             guard phase == .login, let onLoginStall else { return end(failure, context) }
             isStalled = true
             onLoginStall(failure, context)
@@ -177,13 +178,14 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        end(.retry("connection_closed", "the upstream \(endpoint) closed the connection"), context)
+        end(.retry(.upstreamConnectionClosed, "the upstream \(endpoint) closed the connection"), context)
         context.fireChannelInactive()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         end(
-            .retry("connection_failed", "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))"), context)
+            .retry(.upstreamConnectionFailed, "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))"),
+            context)
     }
 
     /// Ends the connection for `failure`; later calls do nothing.
@@ -232,12 +234,12 @@ final class UpstreamConnection: ChannelDuplexHandler {
                 case _ where pingedAt != nil: answeredPing(context)
                 case .login: perform(handshake.receive(payload.span.bytes), context)
                 case .comparing: try compare(payload.span.bytes, context)
-                case .standing: end(.retry("connection_closed", "\(endpoint) ended a connection that was not in use"), context)
+                case .standing: end(.retry(.upstreamConnectionClosed, "\(endpoint) ended a connection that was not in use"), context)
                 default: receiveAnswer(payload.span.bytes, context)
                 }
             }
         } catch {
-            end(.retry("protocol", "\(endpoint) does not speak MySQL's protocol: \(error)"), context)
+            end(.retry(.upstreamProtocol, "\(endpoint) does not speak MySQL's protocol: \(error)"), context)
             return
         }
         if phase == .dumping {
@@ -253,7 +255,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         case .startTLS(let payload):
             // If there is unencrypted data after the greeting, an attacker between the two sides has inserted it.
             guard parser.bufferedByteCount == 0 else {
-                return end(.retry("protocol", "\(endpoint) sent more than its greeting before TLS"), context)
+                return end(.retry(.upstreamProtocol, "\(endpoint) sent more than its greeting before TLS"), context)
             }
             send(payload, sequence: parser.nextSequence, context)
             startTLS(context)
@@ -276,7 +278,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         do {
             try context.pipeline.syncOperations.addHandler(try target.makeTLSHandler(), position: .first)
         } catch {
-            end(.retry("tls", "TLS to the upstream \(endpoint) cannot begin: \(ConnectionReason.describe(error))"), context)
+            end(.retry(.upstreamTLS, "TLS to the upstream \(endpoint) cannot begin: \(ConnectionReason.describe(error))"), context)
         }
     }
 
@@ -286,7 +288,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
             parser.checksSequence = false
         } catch {
             end(
-                .retry("connection_failed", "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))"),
+                .retry(.upstreamConnectionFailed, "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))"),
                 context)
         }
     }
@@ -304,7 +306,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     private func receiveAnswer(_ payload: RawSpan, _ context: ChannelHandlerContext) {
-        guard var response else { return end(.retry("protocol", "\(endpoint) sent an answer that nobody asked for"), context) }
+        guard var response else { return end(.retry(.upstreamProtocol, "\(endpoint) sent an answer that nobody asked for"), context) }
         let action = response.receive(payload)
         self.response = response
         do {
@@ -319,7 +321,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         } catch let failure as UpstreamFailure {
             end(failure, context)
         } catch {
-            end(.retry("protocol", "\(error)"), context)
+            end(.retry(.upstreamProtocol, "\(error)"), context)
         }
     }
 

@@ -32,24 +32,40 @@ struct UpstreamFailure: Error, Hashable, Sendable {
     /// Whether the server refused the connection instead of greeting it. It does not count that as a failed login.
     var isBeforeGreeting = false
 
-    static func retry(_ code: String, _ message: String, hint: String = "Kingbus keeps trying.") -> UpstreamFailure {
-        UpstreamFailure(kind: .retry, code: code, message: message, hint: hint)
+    /// The alert that reports this failure; nil if the code is not an alert's, or comes from a block that a newer release has stored.
+    var alert: AlertCode? { AlertCode(rawValue: Self.alertPrefix + code) }
+
+    /// The code of the failures that an alert about the upstream reports.
+    static func code(of alert: AlertCode) -> String {
+        assert(alert.rawValue.hasPrefix(alertPrefix), "\(alert) is not an alert about the upstream")
+        return String(alert.rawValue.dropFirst(alertPrefix.count))
     }
 
-    static func refused(_ code: String, _ message: String, hint: String) -> UpstreamFailure {
-        UpstreamFailure(kind: .refused, code: code, message: message, hint: hint)
+    private static let keepsTrying = "Kingbus keeps trying."
+
+    /// The node itself ends the connection. There is no ``AlertCode`` for that.
+    static func ended(_ code: String, _ message: String) -> UpstreamFailure {
+        UpstreamFailure(kind: .retry, code: code, message: message, hint: keepsTrying)
     }
 
-    static func blocked(_ code: String, _ message: String, hint: String) -> UpstreamFailure {
-        UpstreamFailure(kind: .blocked, code: code, message: message, hint: hint)
+    static func retry(_ alert: AlertCode, _ message: String, hint: String = keepsTrying) -> UpstreamFailure {
+        UpstreamFailure(kind: .retry, code: code(of: alert), message: message, hint: hint)
     }
 
-    static func barred(_ code: String, _ message: String, hint: String) -> UpstreamFailure {
-        UpstreamFailure(kind: .barred, code: code, message: message, hint: hint)
+    static func refused(_ alert: AlertCode, _ message: String, hint: String) -> UpstreamFailure {
+        UpstreamFailure(kind: .refused, code: code(of: alert), message: message, hint: hint)
+    }
+
+    static func blocked(_ alert: AlertCode, _ message: String, hint: String) -> UpstreamFailure {
+        UpstreamFailure(kind: .blocked, code: code(of: alert), message: message, hint: hint)
+    }
+
+    static func barred(_ alert: AlertCode, _ message: String, hint: String) -> UpstreamFailure {
+        UpstreamFailure(kind: .barred, code: code(of: alert), message: message, hint: hint)
     }
 
     static func malformed(_ error: CodecError) -> UpstreamFailure {
-        .retry("malformed_stream", "the upstream sent what cannot be read: \(error.reason)")
+        .retry(.upstreamMalformedStream, "the upstream sent what cannot be read: \(error.reason)")
     }
 }
 
@@ -62,22 +78,23 @@ extension UpstreamFailure {
     /// The failure for a login that did not succeed.
     init(login failure: HandshakeFailure, as user: String, at endpoint: String) {
         if failure.code == .compressionRequired {
-            self = .retry(Self.compressionCode, "the upstream \(endpoint) takes only compressed connections")
+            self = .ended(Self.compressionCode, "the upstream \(endpoint) takes only compressed connections")
             return
         }
         if case .refused(let code) = failure.code, let hint = Self.hintForFullServer(code) {
-            self = .retry(Self.fullCode, "the upstream \(endpoint) has no free connection for '\(user)': \(failure.reason)", hint: hint)
+            self = .retry(
+                .upstreamTooManyConnections, "the upstream \(endpoint) has no free connection for '\(user)': \(failure.reason)", hint: hint)
             return
         }
         guard case .refused(let code) = failure.code, Self.refusedLogins.contains(code) else {
-            self = .retry(Self.loginCode, "the login to the upstream \(endpoint) failed: \(failure.reason)")
+            self = .retry(.upstreamLoginFailed, "the login to the upstream \(endpoint) failed: \(failure.reason)")
             return
         }
         // Servers lock accounts after some wrong passwords in a row.
         let again = "Kingbus tries again more and more slowly, up to once a minute, and at once after kingbus-ctl upstream start."
         if code == .accessDenied {
             self = .refused(
-                Self.accessDeniedCode, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
+                .upstreamAccessDenied, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
                 hint: "Set the right password with kingbus-ctl upstream set URL --password-file FILE. If the account requires a client"
                     + " certificate, name it in the URL (ssl-cert and ssl-key). \(again)")
         } else {
@@ -86,7 +103,8 @@ extension UpstreamFailure {
                 ? "Unblock this node there: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
                 : "Let the account in there."
             self = .refused(
-                Self.loginCode, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)", hint: "\(cure) \(again)")
+                .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)", hint: "\(cure) \(again)"
+            )
         }
     }
 
@@ -134,16 +152,8 @@ extension UpstreamFailure {
 
     /// The code of a failure's alert is this, followed by the failure's code.
     static let alertPrefix = "upstream_"
-    /// The server refuses the user or the password.
-    static let accessDeniedCode = "access_denied"
-    /// The login has failed for another reason.
-    static let loginCode = "login_failed"
-    /// The server, or the account, has no free connection.
-    static let fullCode = "too_many_connections"
     /// The server refuses connections without compression. Kingbus connects again at once, with compression.
     static let compressionCode = "compression"
-    /// The server has ended the dump because another one with the same `server_uuid` has begun.
-    static let sameUUIDCode = "same_server_uuid"
 
     /// One failure for several servers: the first one's, with the messages of all.
     static func joining(_ failures: [UpstreamFailure]) -> UpstreamFailure? {

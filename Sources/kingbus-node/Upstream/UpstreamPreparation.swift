@@ -179,15 +179,15 @@ struct UpstreamPreparation {
     func failure(_ error: ErrorPacket) -> UpstreamFailure {
         if step == .facts, error.code == .unknownSystemVariable {
             return .blocked(
-                "flavour", "the upstream is no MySQL server of 5.6 or newer: \(error.message)",
+                .upstreamFlavour, "the upstream is no MySQL server of 5.6 or newer: \(error.message)",
                 hint: "Kingbus reads from MySQL; name a MySQL server with kingbus-ctl upstream set.")
         }
         if error.code == .specificAccessDenied || error.code == .accessDenied {
             return .refused(
-                "access_denied", "the upstream refuses: \(error.message)",
+                .upstreamAccessDenied, "the upstream refuses: \(error.message)",
                 hint: "Grant it there: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO the user of the upstream's URL.")
         }
-        return .retry("query_failed", "the upstream answered error \(error.code.rawValue): \(error.message)")
+        return .retry(.upstreamQueryFailed, "the upstream answered error \(error.code.rawValue): \(error.message)")
     }
 
     /// Takes in the answer to the current request: rows for a question, nil for an OK.
@@ -205,7 +205,7 @@ struct UpstreamPreparation {
         case .waits: receiveWaits(result)
         case .owned:
             do throws(CodecError) { facts.owned = try GTIDSet(parsingOwned: result?.text(row: 0, column: 0) ?? "") } catch {
-                throw .retry("query_failed", "the upstream's gtid_owned cannot be read: \(error)")
+                throw .retry(.upstreamQueryFailed, "the upstream's gtid_owned cannot be read: \(error)")
             }
         case .executed:
             let executed = try set(result?.text(row: 0, column: 0) ?? "", of: "gtid_executed")
@@ -245,7 +245,7 @@ struct UpstreamPreparation {
         let follows = facts.sources.map { $0[ours.serverUUID.description] != nil } ?? ours.followers.contains(facts.serverUUID)
         guard !follows else {
             throw .blocked(
-                UpstreamFailure.followsCode, "the upstream replicates from this cluster, and would send back only what it gets",
+                .upstreamFollows, "the upstream replicates from this cluster, and would send back only what it gets",
                 hint: "If it is the primary now, end its replication: STOP REPLICA; RESET REPLICA ALL. If not, leave it as it is.")
         }
         try compareSets(executed)
@@ -253,7 +253,7 @@ struct UpstreamPreparation {
 
     private mutating func receiveFacts(_ result: ResultSet?) throws(UpstreamFailure) {
         guard let result, result.rows.count == 1, result.columns.count >= 7 else {
-            throw .retry("query_failed", "the upstream's answer to the first question has no row")
+            throw .retry(.upstreamQueryFailed, "the upstream's answer to the first question has no row")
         }
         hasRowLimit = result.columns.count > 7 && result.text(row: 0, column: 7).flatMap { UInt64($0) } ?? .max < UInt32.max
         facts.version = result.text(row: 0, column: 0) ?? ""
@@ -262,20 +262,21 @@ struct UpstreamPreparation {
         let mode = result.text(row: 0, column: 3) ?? ""
         guard mode == "ON" else {
             throw .blocked(
-                "gtid_mode", "the upstream has gtid_mode=\(mode), and Kingbus keeps transactions by their GTIDs",
+                .upstreamGTIDMode, "the upstream has gtid_mode=\(mode), and Kingbus keeps transactions by their GTIDs",
                 hint: "Set gtid_mode=ON and enforce_gtid_consistency=ON on the upstream.")
         }
         let logBin = result.text(row: 0, column: 4) ?? ""
         guard logBin == "1" || logBin.uppercased() == "ON" else {
-            throw .blocked("log_bin", "the upstream writes no binary log", hint: "Start the upstream with --log-bin.")
+            throw .blocked(.upstreamLogBin, "the upstream writes no binary log", hint: "Start the upstream with --log-bin.")
         }
         guard facts.serverID != ours.serverID else {
             guard !facts.version.contains("kingbus") else {
                 throw .blocked(
-                    "server_id", "the upstream is a node of this cluster", hint: "Name a MySQL server, with the port of the MySQL server.")
+                    .upstreamServerID, "the upstream is a node of this cluster",
+                    hint: "Name a MySQL server, with the port of the MySQL server.")
             }
             throw .blocked(
-                "server_id", "the upstream's server_id \(facts.serverID) is Kingbus's own",
+                .upstreamServerID, "the upstream's server_id \(facts.serverID) is Kingbus's own",
                 hint: "Give one of them another: --server-id on a new data directory, or server_id on the upstream.")
         }
         facts.checksum = result.text(row: 0, column: 5)?.uppercased() == "CRC32" ? .crc32 : .none
@@ -284,7 +285,7 @@ struct UpstreamPreparation {
 
     private func set(_ text: String, of variable: String) throws(UpstreamFailure) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: text) } catch {
-            throw .retry("query_failed", "the upstream's \(variable) cannot be read: \(error)")
+            throw .retry(.upstreamQueryFailed, "the upstream's \(variable) cannot be read: \(error)")
         }
     }
 
@@ -298,7 +299,7 @@ struct UpstreamPreparation {
             let hasLostOwn =
                 !ours.isFirstContact && !facts.isReplica && errant.entries.contains { "\($0.source)" == facts.serverUUID }
             var failure = UpstreamFailure(
-                kind: hasLostOwn ? .barred : .blocked, code: UpstreamFailure.errantCode,
+                kind: hasLostOwn ? .barred : .blocked, code: UpstreamFailure.code(of: .upstreamErrant),
                 message: "the upstream lacks transactions that Kingbus holds: \(errant)",
                 hint: hasLostOwn
                     ? UpstreamFailure.restoredHint
@@ -310,7 +311,7 @@ struct UpstreamPreparation {
         let missing = facts.purged.subtracting(dumpSet)
         guard missing.isEmpty else {
             var failure = UpstreamFailure.blocked(
-                "purged", "the upstream has purged transactions that Kingbus needs: \(missing)",
+                .upstreamPurged, "the upstream has purged transactions that Kingbus needs: \(missing)",
                 hint:
                     "Pull from a server that still has them. If none has, replicas can do without them once you accept the gap: kingbus-ctl upstream skip --gtid \(missing)"
             )
@@ -344,19 +345,17 @@ extension UpstreamPreparation.Facts {
 }
 
 extension UpstreamFailure {
-    static let followsCode = "follows"
-    fileprivate static let errantCode = "errant"
-    private static let otherCode = "other_transactions"
     fileprivate static let restoredHint =
         "It was restored, reset or replaced by an older copy. Pull from a server that has them: kingbus-ctl upstream set. Once this one has them again: kingbus-ctl upstream start."
 
     /// Whether a running dump must end for this reason. The dump itself would not show an error.
-    var endsDump: Bool { !isCatchingUp && [Self.errantCode, Self.followsCode].contains(code) }
+    var endsDump: Bool { !isCatchingUp && (alert == .upstreamErrant || alert == .upstreamFollows) }
 
     /// The failure for an upstream that has a different transaction than the log under the same GTID.
     static func other(_ gtid: GTID) -> UpstreamFailure {
         var failure = UpstreamFailure.barred(
-            otherCode, "the upstream has other transactions under the same GTIDs as Kingbus, the last of them \(gtid)", hint: restoredHint)
+            .upstreamOtherTransactions, "the upstream has other transactions under the same GTIDs as Kingbus, the last of them \(gtid)",
+            hint: restoredHint)
         failure.errant.insert(gtid)
         return failure
     }

@@ -187,7 +187,7 @@ import Testing
         #expect(pullers(canPull: false).isEmpty && pullers(canPull: nil).isEmpty)
         #expect(pullers(ago: .seconds(4)).isEmpty)
         #expect(pullers(role: .learner).isEmpty)
-        #expect(pullers(alerts: [AlertAnswer(code: AlertAnswer.segmentDamaged, message: "", hint: "")]).isEmpty)
+        #expect(pullers(alerts: [AlertAnswer(code: .segmentDamaged, message: "", hint: "")]).isEmpty)
     }
 
     @Test func `each member's version is shown, and which members hold back the feature level`() throws {

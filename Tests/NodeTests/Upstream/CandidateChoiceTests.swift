@@ -1,3 +1,4 @@
+import Common
 import NIOCore
 import Testing
 
@@ -5,13 +6,13 @@ import Testing
 
 /// Which candidate the node connects to next, after events at given times.
 @Suite struct CandidateChoiceTests {
-    private static let away = UpstreamFailure.retry("unreachable", "a is away")
-    private static let blocked = UpstreamFailure.blocked("gtid_mode", "b has no GTIDs", hint: "")
-    private static let barred = UpstreamFailure.barred("errant", "c was restored", hint: "")
-    private static let refused = UpstreamFailure.refused("same_server_uuid", "d has another replica like us", hint: "")
+    private static let away = UpstreamFailure.retry(.upstreamUnreachable, "a is away")
+    private static let blocked = UpstreamFailure.blocked(.upstreamGTIDMode, "b has no GTIDs", hint: "")
+    private static let barred = UpstreamFailure.barred(.upstreamErrant, "c was restored", hint: "")
+    private static let refused = UpstreamFailure.refused(.upstreamSameServerUUID, "d has another replica like us", hint: "")
 
     private static func full(isBeforeGreeting: Bool) -> UpstreamFailure {
-        var failure = UpstreamFailure.retry(UpstreamFailure.fullCode, "e is full")
+        var failure = UpstreamFailure.retry(.upstreamTooManyConnections, "e is full")
         failure.isBeforeGreeting = isBeforeGreeting
         return failure
     }
@@ -148,14 +149,14 @@ import Testing
 
     @Test func `an earlier candidate that follows this cluster is as it should be while a later one serves`() {
         var choice = CandidateChoice(count: 2)
-        choice.ended(0, .blocked(UpstreamFailure.followsCode, "a replicates from this cluster", hint: ""), after: .none, at: at(0))
+        choice.ended(0, .blocked(.upstreamFollows, "a replicates from this cluster", hint: ""), after: .none, at: at(0))
         choice.served(1, at: at(0))
         #expect(choice.complaints(whileServing: 1).isEmpty)
         #expect(choice.failures.map(\.message) == ["a replicates from this cluster"])
     }
 
     @Test func `an earlier candidate that is behind the server from which it replicates is as it should be, too`() {
-        var behind = UpstreamFailure.blocked("errant", "a lacks transactions", hint: "")
+        var behind = UpstreamFailure.blocked(.upstreamErrant, "a lacks transactions", hint: "")
         var choice = CandidateChoice(count: 2)
         choice.ended(0, behind, after: .none, at: at(0))
         choice.served(1, at: at(0))

@@ -103,7 +103,7 @@ extension UpstreamTests {
 
 /// When a server that does not answer a login gets another one.
 @Suite struct StalledLoginsTests {
-    private let silent = UpstreamFailure.retry("silent", "no answer")
+    private let silent = UpstreamFailure.retry(.upstreamSilent, "no answer")
     private var logins = StalledLogins<Int>()
 
     private func at(_ seconds: Int64) -> NIODeadline { .uptimeNanoseconds(1_000_000_000) + .seconds(seconds) }
@@ -117,7 +117,7 @@ extension UpstreamTests {
         #expect(made < 20 && dropped == made - 3)
     }
 
-    @Test(arguments: [nil, UpstreamFailure.retry("connection_closed", "it was restarted")])
+    @Test(arguments: [nil, UpstreamFailure.retry(.upstreamConnectionClosed, "it was restarted")])
     mutating func `the pause ends when the server answers or is gone`(failure: UpstreamFailure?) {
         #expect(logins.stalled(1, silent, at: at(0)) == nil && logins.obstacle(at: at(1)) == silent)
         logins.ended(1, failure, after: .seconds(16), at: at(1))
@@ -125,7 +125,7 @@ extension UpstreamTests {
     }
 
     @Test mutating func `a refusal that the server has delayed is followed by a longer pause, unless a person ends it`() {
-        let refused = UpstreamFailure.refused("access_denied", "wrong password", hint: "")
+        let refused = UpstreamFailure.refused(.upstreamAccessDenied, "wrong password", hint: "")
         _ = logins.stalled(1, silent, at: at(15))
         logins.ended(1, refused, after: .seconds(20), at: at(20))
         #expect(logins.obstacle(at: at(219)) == refused && logins.obstacle(at: at(220)) == nil)

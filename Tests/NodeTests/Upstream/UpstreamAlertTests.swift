@@ -102,7 +102,7 @@ extension UpstreamTests {
         var settings = UpstreamSettings()
         settings.urls = ["mysql://r@127.0.0.1:1"]
         upstream.settingsChanged(settings)
-        try await upstream.loop.submit { upstream.failed(0, .refused(UpstreamFailure.sameUUIDCode, "another replica", hint: "")) }.get()
+        try await upstream.loop.submit { upstream.failed(0, .refused(.upstreamSameServerUUID, "another replica", hint: "")) }.get()
         #expect(lines.withLock { $0.contains("another replica") } == leads)
         upstream.stop()
         try await upstream.loop.submit {}.get()
@@ -161,8 +161,8 @@ extension UpstreamTests {
         let gtid = try GTID(parsing: "00000000-0000-0000-0000-0000000000a1:7")
         let lost = UpstreamFailure.other(gtid)
         #expect(lost.hint.contains("upstream set") && lost.hint(forPrimary: "db1").hasSuffix("kingbus-ctl failover"))
-        let refused = UpstreamFailure.refused("access_denied", "", hint: "Set the right password with kingbus-ctl upstream set URL")
+        let refused = UpstreamFailure.refused(.upstreamAccessDenied, "", hint: "Set the right password with kingbus-ctl upstream set URL")
         #expect(refused.hint(forPrimary: "db1").contains("kingbus-ctl servers add db1 URL --password-file FILE"))
-        #expect(UpstreamFailure.retry("silent", "").hint(forPrimary: "db1") == "Kingbus keeps trying.")
+        #expect(UpstreamFailure.retry(.upstreamSilent, "").hint(forPrimary: "db1") == "Kingbus keeps trying.")
     }
 }

@@ -60,7 +60,7 @@ import Testing
         switch end {
         case .closedByServer: channel.close(promise: nil)
         case .endedByOwner:
-            connection.end(.retry("stopped", "the node stops"), try channel.pipeline.syncOperations.context(handler: connection))
+            connection.end(.ended("stopped", "the node stops"), try channel.pipeline.syncOperations.context(handler: connection))
         case .malformedDump: try channel.writeInbound(ByteBuffer(bytes: [UInt8](repeating: 0, count: 64)))
         default: break
         }

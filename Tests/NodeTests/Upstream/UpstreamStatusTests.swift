@@ -21,7 +21,7 @@ import Testing
         for (answer, state, reason) in [
             (answer(.stopped), UpstreamState.connecting, "a new leader is taking over"),
             (answer(.connecting), .connecting, "the leader is connecting to it"),
-            (answer(.connecting, failures: [.retry("silent", "db1 is silent")]), .connecting, "db1 is silent"),
+            (answer(.connecting, failures: [.retry(.upstreamSilent, "db1 is silent")]), .connecting, "db1 is silent"),
             (answer(.stopped, isStarted: false), .stopped, nil), (answer(.running), .running, nil),
         ] as [(UpstreamStatusAnswer, UpstreamState, String?)] {
             #expect(answer.state == state && answer.reason == reason)

@@ -331,7 +331,9 @@ extension FailoverDecision.Action {
 
 extension UpstreamSettings {
     /// Whether the cluster refuses to pull from a server, because the server had lost transactions that it had committed itself.
-    func barsForLoss(_ serverUUID: String) -> Bool { blocks.contains { $0.serverUUID == serverUUID && $0.code == "errant" } }
+    func barsForLoss(_ serverUUID: String) -> Bool {
+        blocks.contains { $0.serverUUID == serverUUID && $0.code == UpstreamFailure.code(of: .upstreamErrant) }
+    }
 }
 
 extension RegisteredServer {

@@ -126,7 +126,7 @@ extension AdminError {
     /// - Parameter advice: how to change it all the same.
     static func notChanged(_ reasons: [UpstreamFailure], advice: String? = nil) -> AdminError {
         var hints = reasons.filter(\.needsPerson).map(\.hint)
-        if reasons.contains(where: { $0.code == UpstreamFailure.accessDeniedCode }) {
+        if reasons.contains(where: { $0.alert == .upstreamAccessDenied }) {
             hints.append("Give the password of the user there with --password-file (\"password\").")
         }
         hints += ["Kingbus continues with the current upstream."] + (advice.map { [$0] } ?? [])
