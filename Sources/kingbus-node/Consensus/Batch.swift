@@ -12,7 +12,16 @@ struct Batch: Sendable {
     var newFormat: [UInt8]?
     /// Whether the format begins an epoch: from here on, the events come from other binlog files than those in the log, even if the names are the
     /// same.
-    var beginsEpoch = false
+    var beginsEpoch: Bool
+
+    init(chunk: Chunk, file: [UInt8], position: UInt64, payload: EntryPayload, newFormat: [UInt8]? = nil, beginsEpoch: Bool = false) {
+        self.chunk = chunk
+        self.file = file
+        self.position = position
+        self.payload = payload
+        self.newFormat = newFormat
+        self.beginsEpoch = beginsEpoch
+    }
 
     var byteCount: Int { Int(payload.byteCount) }
     /// Where the last event ends in the upstream's file.

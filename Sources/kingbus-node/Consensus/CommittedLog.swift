@@ -14,6 +14,13 @@ final class CommittedLog: Sendable {
         /// The beginning of the last transaction, if the transaction is incomplete: its end has not arrived yet, or it was aborted.
         var incomplete: Beginning?
 
+        init(state: LogState, visibleIndex: UInt64, purged: GTIDSet, incomplete: Beginning? = nil) {
+            self.state = state
+            self.visibleIndex = visibleIndex
+            self.purged = purged
+            self.incomplete = incomplete
+        }
+
         /// A position in the upstream's binary log, with the upstream's own file name.
         struct Beginning: Sendable {
             var epoch: UInt64

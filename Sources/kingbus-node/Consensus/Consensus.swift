@@ -264,7 +264,12 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
 struct UpstreamContact: Sendable {
     /// The epoch that the events belong to: the current epoch of the log, or ``LogState/nextEpoch`` after a change of the upstream. The dump's first
     /// FORMAT_DESCRIPTION begins the new epoch.
-    var epoch: UInt64 = 1
+    var epoch: UInt64
     /// The transactions after which the first dump from the first upstream began.
-    var start = GTIDSet()
+    var start: GTIDSet
+
+    init(epoch: UInt64 = 1, start: GTIDSet = GTIDSet()) {
+        self.epoch = epoch
+        self.start = start
+    }
 }

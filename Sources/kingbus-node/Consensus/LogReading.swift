@@ -89,3 +89,12 @@ extension LogState {
         return abortedRunIndex == 0 ? index : abortedRunIndex - 1
     }
 }
+
+extension Segment {
+    /// Nil if the segment ends before the entry. Blocks while it reads.
+    func header(of index: UInt64) throws(LogError) -> EntryHeader? {
+        var reader = SegmentReader(segment: self)
+        while let header = try reader.nextEntry(through: index) { if header.index == index { return header } }
+        return nil
+    }
+}

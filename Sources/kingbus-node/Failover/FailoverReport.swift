@@ -14,13 +14,24 @@ struct FailoverReport: Codable, Hashable, Sendable {
     }
 
     /// The names of the servers that give it no sign of life.
-    var silent: [String] = []
+    var silent: [String]
     /// From a leader: what the change of the primary waits for; empty if nothing has to be done.
-    var waitsFor = ""
+    var waitsFor: String
     /// From a leader: what could not be done, by the server's name.
-    var problems: [String: String] = [:]
+    var problems: [String: String]
     /// How long ago each server gave the node its last sign of life, in seconds.
     var quietSeconds: [String: Double]?
     /// Nil if the primary has never answered the node. Release 0.4.0 does not report it.
     var primary: Primary?
+
+    init(
+        silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
+        primary: Primary? = nil
+    ) {
+        self.silent = silent
+        self.waitsFor = waitsFor
+        self.problems = problems
+        self.quietSeconds = quietSeconds
+        self.primary = primary
+    }
 }

@@ -4,6 +4,11 @@ import Common
 struct PeerIdentity: Sendable, Hashable {
     var name: String
     var incarnation: UInt64
+
+    init(name: String, incarnation: UInt64) {
+        self.name = name
+        self.incarnation = incarnation
+    }
 }
 
 /// How a node introduces itself to another.

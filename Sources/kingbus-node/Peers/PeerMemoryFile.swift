@@ -15,6 +15,8 @@ struct PeerMemoryFile: Sendable {
 
     let path: String
 
+    init(path: String) { self.path = path }
+
     /// Empty if there is no such file, or it is damaged.
     func read() -> [MemberID: PeerMemory] {
         guard let data = FileManager.default.contents(atPath: path), let records = try? JSONDecoder().decode([Record].self, from: data)

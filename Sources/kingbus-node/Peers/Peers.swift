@@ -35,9 +35,25 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
         var admin: String
         /// The segment size in this node's options.
         var segmentSize: UInt64
-        var run = PeerRun()
+        var run: PeerRun
         /// The members of the cluster that this node has left with `--force-new-cluster`, also itself with its former data directory.
-        var formerMembers: Set<PeerIdentity> = []
+        var formerMembers: Set<PeerIdentity>
+
+        init(
+            name: String, incarnation: UInt64, clusterID: SourceID? = nil, initialCluster: String, peer: String, mysql: String,
+            admin: String, segmentSize: UInt64, run: PeerRun = PeerRun(), formerMembers: Set<PeerIdentity> = []
+        ) {
+            self.name = name
+            self.incarnation = incarnation
+            self.clusterID = clusterID
+            self.initialCluster = initialCluster
+            self.peer = peer
+            self.mysql = mysql
+            self.admin = admin
+            self.segmentSize = segmentSize
+            self.run = run
+            self.formerMembers = formerMembers
+        }
     }
 
     /// What the owner does when something happens. All of them are called on the peers' event loop.
@@ -63,6 +79,8 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
         var outdated: @Sendable (PeerError) -> Void = { _ in }
         /// A member has sent an entry that only a newer release can read.
         var unreadable: @Sendable (CodecError) -> Void = { _ in }
+
+        init() {}
     }
 
     static let maxConnections = 64

@@ -17,7 +17,14 @@ struct SegmentFetch: Sendable {
     let tls: PeerTLS?
     let member: Common.Member
     /// The longest time to wait for the next bytes.
-    var silence = SegmentSender.silence
+    var silence: TimeAmount
+
+    init(local: Peers.Local, tls: PeerTLS?, member: Common.Member, silence: TimeAmount = SegmentSender.silence) {
+        self.local = local
+        self.tls = tls
+        self.member = member
+        self.silence = silence
+    }
 
     /// Appends the missing bytes to `incoming`. They stay there if this fails later.
     ///

@@ -35,6 +35,11 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
         /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader pulls at the moment.
         var isAwaited: Bool?
         var leader: Leader
+
+        init(isAwaited: Bool? = nil, leader: Leader) {
+            self.isAwaited = isAwaited
+            self.leader = leader
+        }
     }
 
     private unowned let upstream: Upstream

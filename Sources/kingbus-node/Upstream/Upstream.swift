@@ -66,16 +66,29 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
 
     struct Options: Sendable {
         var spoolDirectory: String
-        var heartbeat: TimeAmount = .seconds(5)
+        var heartbeat: TimeAmount
         var startSet: GTIDSet?
         /// The address at which clients connect to this node.
         var address: HostPort?
         /// The time between checks of earlier candidates while Kingbus pulls from a later one.
-        var lookInterval: TimeAmount = .seconds(5)
+        var lookInterval: TimeAmount
         /// The time between checks of each candidate, also of the one in use, for problems that a dump does not show.
-        var watchInterval: TimeAmount = .seconds(60)
+        var watchInterval: TimeAmount
         /// The time between checks of the ``Standby``.
-        var standbyInterval: TimeAmount = .seconds(1)
+        var standbyInterval: TimeAmount
+
+        init(
+            spoolDirectory: String, heartbeat: TimeAmount = .seconds(5), startSet: GTIDSet? = nil, address: HostPort? = nil,
+            lookInterval: TimeAmount = .seconds(5), watchInterval: TimeAmount = .seconds(60), standbyInterval: TimeAmount = .seconds(1)
+        ) {
+            self.spoolDirectory = spoolDirectory
+            self.heartbeat = heartbeat
+            self.startSet = startSet
+            self.address = address
+            self.lookInterval = lookInterval
+            self.watchInterval = watchInterval
+            self.standbyInterval = standbyInterval
+        }
     }
 
     /// Nothing more is proposed while this many bytes are proposed and not committed yet.

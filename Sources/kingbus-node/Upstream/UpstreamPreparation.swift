@@ -61,6 +61,8 @@ struct UpstreamPreparation {
         var sources: [String: Bool]?
         /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/look`` asks for it.
         var stuckCommits: UInt64 = 0
+
+        init() {}
     }
 
     private enum Step: Int {

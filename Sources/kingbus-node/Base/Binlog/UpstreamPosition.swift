@@ -5,6 +5,11 @@ struct UpstreamPosition: Hashable, Sendable {
     var file: [UInt8]
     var offset: UInt64
 
+    init(file: [UInt8], offset: UInt64) {
+        self.file = file
+        self.offset = offset
+    }
+
     /// Whether this place is at or after `other` in the order in which a server writes its files.
     ///
     /// The file names of one server differ in the number after the last dot. If the base names differ, an administrator has renamed the files, and

@@ -8,9 +8,16 @@ struct ChildProgram {
     var name: String
     var arguments: [String]
     /// What is added to this process's environment. Unlike the arguments, other users cannot see it.
-    var environment: [String: String] = [:]
+    var environment: [String: String]
     /// The file to which the program's output and errors are appended.
     var output: String
+
+    init(name: String, arguments: [String], environment: [String: String] = [:], output: String) {
+        self.name = name
+        self.arguments = arguments
+        self.environment = environment
+        self.output = output
+    }
 
     /// The pause between two checks whether the program has ended, in milliseconds.
     private static let interval: UInt64 = 20

@@ -28,6 +28,8 @@ struct LineLogHandler: LogHandler {
     }
     var metadata: Logger.Metadata = [:]
 
+    init() {}
+
     /// Changes the common level. This is possible at any time.
     static func setLevel(_ level: Logger.Level) {
         commonLevel.store(levels.firstIndex(of: level) ?? 0, ordering: .relaxed)

@@ -16,6 +16,8 @@ struct SetupError: Error, Hashable, Sendable, CustomStringConvertible {
 ///
 /// The process ends at once, as in a crash. Everything that was acknowledged is durable, and nothing else may be acknowledged any more.
 struct NodeFailure: Sendable {
+    init() {}
+
     func end(_ reason: String) -> Never {
         LineLogHandler.report("\(reason); the process ends, and reads the disk again at its next start")
         _exit(1)

@@ -10,6 +10,12 @@ struct ServerProbe: Sendable {
     /// The server's last answer; nil if it does not answer this node.
     var answer: ServerWatch.Answer?
 
+    init(settings: FailoverSettings, log: GTIDSet, answer: ServerWatch.Answer? = nil) {
+        self.settings = settings
+        self.log = log
+        self.answer = answer
+    }
+
     /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is broken.
     func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
         guard let server = settings[name] else { return Self.unknown }

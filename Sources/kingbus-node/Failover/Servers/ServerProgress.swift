@@ -31,6 +31,8 @@ struct ServerProgress: Hashable, Sendable {
     private var ownedSince = NIODeadline.uptimeNanoseconds(0)
     private var lockedSince: NIODeadline?
 
+    init() {}
+
     /// Takes in the next answer.
     ///
     /// - Parameter required: the transactions that every server must get.

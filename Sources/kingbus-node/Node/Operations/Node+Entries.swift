@@ -45,15 +45,6 @@ extension SegmentCatalog {
     }
 }
 
-extension Segment {
-    /// Nil if the segment ends before the entry. Blocks while it reads.
-    func header(of index: UInt64) throws(LogError) -> EntryHeader? {
-        var reader = SegmentReader(segment: self)
-        while let header = try reader.nextEntry(through: index) { if header.index == index { return header } }
-        return nil
-    }
-}
-
 extension EntryAnswer {
     init(_ header: EntryHeader) {
         self.init(

@@ -101,6 +101,8 @@ struct MySQLOpening: Service {
     /// - Throws: `SetupError` if the port cannot serve.
     let open: @Sendable () async throws -> Void
 
+    init(open: @escaping @Sendable () async throws -> Void) { self.open = open }
+
     /// Lets clients in and waits for the node's end.
     func run() async throws {
         try await open()

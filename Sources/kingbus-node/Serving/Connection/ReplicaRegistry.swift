@@ -83,6 +83,11 @@ final class ReplicaRegistry: Sendable {
         var user: String
         /// Empty for tools.
         var serverUUID: String
+
+        init(user: String, serverUUID: String) {
+            self.user = user
+            self.serverUUID = serverUUID
+        }
     }
 
     /// What a reader was sent, over all of its connections.

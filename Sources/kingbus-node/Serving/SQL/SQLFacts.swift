@@ -80,6 +80,15 @@ struct SourceFacts: Hashable, Sendable {
     var error: String
     /// Nil if it is not known.
     var secondsBehind: UInt64?
+
+    init(host: String, port: UInt16, isRunning: Bool, isConnecting: Bool, error: String, secondsBehind: UInt64? = nil) {
+        self.host = host
+        self.port = port
+        self.isRunning = isRunning
+        self.isConnecting = isConnecting
+        self.error = error
+        self.secondsBehind = secondsBehind
+    }
 }
 
 /// A registered replica (COM_REGISTER_SLAVE).
