@@ -55,13 +55,23 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .target(
+            name: "NodeBase",
+            dependencies: [
+                "CLibcrypto", "Common", "MySQLClient", "ToolArguments",
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: settings
+        ),
         .executableTarget(
             name: "kingbus-node",
             dependencies: [
-                "ClusterAPI", "Common", "Raft", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "Raft", "ToolArguments", argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOTLS", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdCore", package: "hummingbird"),
@@ -118,6 +128,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
+                "NodeBase",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -138,6 +149,7 @@ let package = Package(
             name: "SimulationTests",
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
+                "NodeBase",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

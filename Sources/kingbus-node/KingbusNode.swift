@@ -2,6 +2,7 @@ import ArgumentParser
 import Common
 import Glibc
 import Logging
+import NodeBase
 import ToolArguments
 
 @main

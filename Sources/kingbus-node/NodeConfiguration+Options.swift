@@ -4,6 +4,7 @@ import FoundationEssentials
 import Glibc
 import Logging
 import MySQLClient
+import NodeBase
 import ToolArguments
 
 /// Reads the configuration from the command line, the environment and the configuration file.

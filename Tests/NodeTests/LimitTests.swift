@@ -6,6 +6,7 @@ import HummingbirdTesting
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// The limits of a node. Other limits are tested with the code that they belong to.
@@ -28,9 +29,13 @@ import Testing
             "connections to a node's MySQL port": ["kingbus-node/Serving/Connection/ReplicaRegistry maxConnections"],
             "time to log in there": ["kingbus-node/Serving/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],
-            "wrong passwords of a user from one address before logins take three seconds": ["kingbus-node/Serving/Connection/Logins maxFast"],
+            "wrong passwords of a user from one address before logins take three seconds": [
+                "kingbus-node/Serving/Connection/Logins maxFast"
+            ],
             "packet of a client that has not logged in": ["Common/Protocol/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
-            "packet, such as a request for a binlog dump with its GTID set": ["kingbus-node/Serving/Connection/ReplicaConnection maxCommandBytes"],
+            "packet, such as a request for a binlog dump with its GTID set": [
+                "kingbus-node/Serving/Connection/ReplicaConnection maxCommandBytes"
+            ],
             "SQL statement": ["\(sql) maxStatementBytes"],
             "parts of a statement": ["\(sql) maxTokens", "\(sql) maxOperators", "\(sql) maxNesting"],
             "columns of a SELECT": ["\(sql) maxColumns"],

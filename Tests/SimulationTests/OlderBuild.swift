@@ -1,8 +1,6 @@
 import Common
 import Log
 
-@testable import kingbus_node
-
 /// Reads an entry as a build of feature level 1 does. Other tags and kinds than these are errors.
 ///
 /// It shares no code with the product's decoder, which also reads the fields of newer levels.

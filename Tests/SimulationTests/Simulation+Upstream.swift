@@ -2,6 +2,7 @@ import Common
 import Log
 import TestSupport
 
+@testable import NodeBase
 @testable import kingbus_node
 
 extension Simulation {

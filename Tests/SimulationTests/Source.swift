@@ -1,7 +1,7 @@
 import Common
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeBase
 
 /// A semi-synchronous primary: its binlog files, and clients that write.
 final class Source {

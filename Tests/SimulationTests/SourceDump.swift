@@ -1,6 +1,6 @@
 import Common
 
-@testable import kingbus_node
+@testable import NodeBase
 
 /// What the source sends on one connection, as a semi-synchronous MySQL server does.
 ///

@@ -1,4 +1,4 @@
-@testable import kingbus_node
+@testable import NodeBase
 
 /// Clients of a semi-synchronous MySQL server. A client learns that its transaction is committed when an ACK covers the transaction's end.
 ///

@@ -1,5 +1,6 @@
 import Common
 import Hummingbird
+import NodeBase
 
 /// Checks whether a request is allowed, and answers 401 or 403 if not, before any other part of it is read.
 struct AccessMiddleware: RouterMiddleware {

@@ -1,5 +1,6 @@
 import Hummingbird
 import NIOCore
+import NodeBase
 
 /// What the server knows about a request besides its head and body.
 struct AdminContext: RequestContext {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Hummingbird
 import Logging
 import MySQLClient
+import NodeBase
 
 /// Why a request failed, as its sender reads it: `{"error":{"code","message","hint"}}`.
 ///

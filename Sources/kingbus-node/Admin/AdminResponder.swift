@@ -1,4 +1,5 @@
 import Hummingbird
+import NodeBase
 
 /// Passes requests on to the node's operations, and answers them itself until the node runs.
 ///

@@ -1,6 +1,7 @@
 import ClusterAPI
 import HTTPTypes
 import Hummingbird
+import NodeBase
 
 /// Serves the routes at their paths. Every other path and method gets an error in JSON.
 enum AdminRouter {

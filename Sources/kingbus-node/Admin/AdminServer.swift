@@ -7,6 +7,7 @@ import Logging
 import MySQLClient
 import NIOCore
 import NIOSSL
+import NodeBase
 import ServiceLifecycle
 
 /// Limits of the admin API.

@@ -1,5 +1,6 @@
 import Common
 import Hummingbird
+import NodeBase
 
 /// A bearer token. The time that a comparison takes does not reveal how much of a guess was right.
 struct AdminToken: Sendable, CustomStringConvertible {

@@ -1,5 +1,6 @@
 import HTTPTypes
 import Hummingbird
+import NodeBase
 
 extension ChangeOrigin {
     private static let maxUserBytes = 96

@@ -3,6 +3,7 @@ import Common
 import FoundationEssentials
 import HTTPTypes
 import NIOCore
+import NodeBase
 
 /// A change that a follower passes on to the leader.
 ///

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Log
 import NIOCore
+import NodeBase
 import Synchronization
 
 /// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.

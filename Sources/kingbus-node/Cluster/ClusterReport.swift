@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import FoundationEssentials
+import NodeBase
 
 /// What a node reports to the other members once a second, for their status.
 ///

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import NodeBase
 import Raft
 
 /// The secret files of the members, by their reports.

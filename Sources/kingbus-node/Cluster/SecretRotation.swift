@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Logging
 import NIOCore
+import NodeBase
 
 /// Keeps the passwords in the log usable while the secret that encrypts them is changed.
 final class SecretRotation: Sendable {

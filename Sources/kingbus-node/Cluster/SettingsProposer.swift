@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import Logging
 import NIOCore
+import NodeBase
 import Raft
 
 /// Changes the cluster's settings on the leader, and waits until the change is committed. Any thread may use it.

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import NIOSSL
+import NodeBase
 
 /// The time in which the certificates in a file can be used.
 struct CertificateDates: Hashable, Sendable {

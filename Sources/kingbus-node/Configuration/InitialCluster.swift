@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import NodeBase
 
 /// The members of a new cluster, as in `--initial-cluster n1=host:7707,n2=host:7707`. The first one creates it.
 struct InitialCluster: Hashable, Sendable, CustomStringConvertible {

@@ -1,3 +1,5 @@
+import NodeBase
+
 /// `--min-free`: if less of the disk is free, ingest pauses.
 enum MinimumFree: Hashable, Sendable {
     case percent(UInt64)

@@ -1,5 +1,6 @@
 import MySQLClient
 import NIOSSL
+import NodeBase
 
 extension NodeConfiguration {
     /// TLS for the MySQL port. Without `--mysql-tls-cert`, the node creates its own certificate.

@@ -1,5 +1,6 @@
 import Common
 import Logging
+import NodeBase
 
 extension NodeConfiguration {
     /// Logs that the options for the first user have no effect, if the cluster has other users or another password.

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import NodeBase
 
 extension NodeConfiguration {
     /// Reads the files that a start reads, and changes nothing: `--check-config`.

@@ -1,5 +1,6 @@
 import Common
 import Logging
+import NodeBase
 
 /// The node's options, checked.
 struct NodeConfiguration: Sendable {

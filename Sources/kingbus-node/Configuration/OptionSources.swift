@@ -1,5 +1,6 @@
 import Common
 import Foundation
+import NodeBase
 import Yams
 
 /// Values of options that are not on the command line: from the environment, or else from the configuration file.

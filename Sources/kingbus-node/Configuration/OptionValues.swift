@@ -1,4 +1,5 @@
 import Common
+import NodeBase
 import ToolArguments
 
 /// Reads sizes and durations of options.

@@ -1,5 +1,6 @@
 import Common
 import NIOSSL
+import NodeBase
 
 /// The tokens and certificates of the ports, read from the files that the options name.
 struct PortCredentials {

@@ -1,5 +1,6 @@
 import CLibcrypto
 import NIOSSL
+import NodeBase
 
 /// A certificate without an authority, created at each start. MySQL's replicas and clients require encryption by default, but do not verify
 /// the server unless they are configured to.

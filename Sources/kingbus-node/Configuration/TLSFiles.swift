@@ -1,5 +1,6 @@
 import MySQLClient
 import NIOSSL
+import NodeBase
 
 extension NodeConfiguration.TLSFiles {
     /// A server's TLS settings with these files.

@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 
 /// A contiguous run of the upstream's bytes that becomes one entry.
 struct Batch: Sendable {

@@ -1,6 +1,7 @@
 import Common
 import Logging
 import NIOCore
+import NodeBase
 import Raft
 
 extension Consensus {

@@ -2,6 +2,7 @@ import Common
 import Log
 import Logging
 import NIOCore
+import NodeBase
 import Raft
 import Synchronization
 

@@ -5,6 +5,7 @@ import Log
 import Logging
 import MySQLClient
 import NIOCore
+import NodeBase
 import Raft
 import Synchronization
 

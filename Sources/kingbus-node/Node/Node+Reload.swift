@@ -1,5 +1,6 @@
 import Logging
 import NIOSSL
+import NodeBase
 
 extension Node {
     /// Reads certificates, tokens, the secret file and the log level again. If one of them cannot be used, all stay as they are. Open connections

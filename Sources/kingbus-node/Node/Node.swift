@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeBase
 import Raft
 import ServiceLifecycle
 import Synchronization

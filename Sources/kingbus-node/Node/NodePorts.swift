@@ -1,6 +1,7 @@
 import Common
 import Logging
 import NIOPosix
+import NodeBase
 
 /// The ports for clients. They are opened before the node is made.
 struct NodePorts: Sendable {

@@ -1,5 +1,6 @@
 import MySQLClient
 import NIOSSL
+import NodeBase
 
 /// Mutual TLS between nodes.
 ///

@@ -5,6 +5,7 @@ import MySQLClient
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeBase
 import Raft
 import Synchronization
 

@@ -1,4 +1,5 @@
 import Glibc
+import NodeBase
 import Synchronization
 
 /// Reports to systemd, or to another service manager that started this process, whether the node is ready and what it does.

@@ -5,6 +5,7 @@ import Log
 import Logging
 import NIOCore
 import NIOPosix
+import NodeBase
 import Raft
 
 /// Purges the beginning of the log, as the retention settings or a request demand. Only the leader decides what is purged.

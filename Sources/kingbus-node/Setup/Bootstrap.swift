@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 import Raft
 
 /// Creates a cluster's first entry.

@@ -2,6 +2,7 @@ import Common
 import Log
 import Logging
 import NIOPosix
+import NodeBase
 
 /// Carries out `--force-new-cluster`: after the loss of most members, this node continues as the only member of a new cluster.
 ///

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Log
 import Logging
+import NodeBase
 
 /// Creates or finds the cluster of a node that has an empty data directory.
 ///

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import NodeBase
 
 /// Asks a cluster, through any of its nodes, to add this node: `--join`.
 struct Joining: Sendable {

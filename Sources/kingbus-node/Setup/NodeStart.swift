@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOCore
 import NIOPosix
+import NodeBase
 import ToolArguments
 
 /// Everything that a node needs to run: a log that belongs to a cluster, and connections to the other members.

@@ -1,5 +1,6 @@
 import Common
 import Logging
+import NodeBase
 import Synchronization
 
 /// Stores the upstream and the first user of the options in the log, if the cluster has none.

@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 
 /// Turns the bytes of a dump connection into batches for the log: packets into events, events into transactions.
 ///

@@ -3,6 +3,7 @@ import Logging
 import MySQLClient
 import NIOCore
 import NIOPosix
+import NodeBase
 
 /// Separate connections that check a server. They do not disturb the dump.
 extension Upstream {

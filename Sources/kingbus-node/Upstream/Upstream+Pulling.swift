@@ -2,6 +2,7 @@ import Common
 import Log
 import Logging
 import NIOCore
+import NodeBase
 import Synchronization
 
 /// Moves events from the dump into the log, and acknowledges committed ones to the source.

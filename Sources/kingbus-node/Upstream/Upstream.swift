@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOCore
 import NIOPosix
+import NodeBase
 import Raft
 import Synchronization
 

@@ -2,6 +2,7 @@ import Common
 import Hummingbird
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct AdminAccessTests {

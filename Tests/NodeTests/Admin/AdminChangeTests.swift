@@ -5,6 +5,7 @@ import NIOCore
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct AdminChangeTests {

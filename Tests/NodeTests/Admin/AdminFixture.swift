@@ -7,6 +7,7 @@ import Logging
 import NIOCore
 import Synchronization
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// A made-up node for tests of the admin server. It records the changes that it is asked for.

@@ -7,6 +7,7 @@ import NIOPosix
 import NIOSSL
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct AdminListenTests {

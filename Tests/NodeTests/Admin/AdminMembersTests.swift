@@ -2,8 +2,6 @@ import ClusterAPI
 import Hummingbird
 import Testing
 
-@testable import kingbus_node
-
 @Suite struct AdminMembersTests {
     @Test func `members are added, promoted and removed`() async throws {
         let fixture = AdminFixture()

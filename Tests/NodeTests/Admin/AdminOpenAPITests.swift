@@ -4,6 +4,7 @@ import Foundation
 import Hummingbird
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct AdminOpenAPITests {

@@ -2,8 +2,6 @@ import ClusterAPI
 import Hummingbird
 import Testing
 
-@testable import kingbus_node
-
 @Suite struct AdminReadTests {
     @Test func `the status always has all keys, with null for unknown values`() async throws {
         let reply = try await AdminFixture().ask(.get, "/v1/status")

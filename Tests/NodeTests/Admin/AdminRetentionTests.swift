@@ -2,8 +2,6 @@ import ClusterAPI
 import Hummingbird
 import Testing
 
-@testable import kingbus_node
-
 @Suite struct AdminRetentionTests {
     private static let set = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"
 

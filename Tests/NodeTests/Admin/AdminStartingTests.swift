@@ -3,6 +3,7 @@ import Hummingbird
 import HummingbirdTesting
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// The admin port before the node runs.

@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeBase
 
 /// What the audit trail says about a change.
 @Suite struct ChangedFieldsTests {

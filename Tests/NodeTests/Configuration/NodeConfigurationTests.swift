@@ -5,6 +5,7 @@ import Logging
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct NodeConfigurationTests {

@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct OptionTests {

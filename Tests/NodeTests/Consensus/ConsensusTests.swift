@@ -8,6 +8,7 @@ import Raft
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// The consensus of a one-member cluster over a real log.

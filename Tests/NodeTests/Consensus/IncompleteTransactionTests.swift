@@ -2,6 +2,7 @@ import Common
 import Log
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// What a node that has just started reports about the end of its log.

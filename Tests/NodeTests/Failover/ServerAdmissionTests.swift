@@ -3,6 +3,7 @@ import Common
 import MySQLClient
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Which MySQL servers can be registered, and what may be cut from the binary log of one.

@@ -4,6 +4,7 @@ import MySQLClient
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// What is reported to people and load balancers about the registered servers.

@@ -1,8 +1,6 @@
 import Foundation
 import TestSupport
 
-@testable import kingbus_node
-
 /// Damages bytes as a broken or hostile peer would.
 enum Mutation {
     /// The number of mutations for one state: a tenth of `count`. `scripts/test --long` makes 50 times as many.

@@ -1,7 +1,5 @@
 import Common
 
-@testable import kingbus_node
-
 /// The commands that known clients send after their login.
 enum RecordedSessions {
     private static let replica57 = [

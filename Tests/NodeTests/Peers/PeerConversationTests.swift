@@ -7,6 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Requests, reports, probes, foundings, and connections that come and go.

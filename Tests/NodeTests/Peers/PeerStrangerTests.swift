@@ -7,6 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Clients of the peer port that are not nodes of this cluster.

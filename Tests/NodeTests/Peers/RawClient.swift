@@ -4,8 +4,6 @@ import NIOPosix
 import NIOSSL
 import Synchronization
 
-@testable import kingbus_node
-
 /// A plain TCP client, or one with TLS, that keeps what it receives.
 final class RawClient: Sendable {
     private struct State {

@@ -2,8 +2,6 @@ import Common
 import Log
 import TestSupport
 
-@testable import kingbus_node
-
 /// Entries that follow each other, as a leader makes them.
 struct SampleEntries {
     /// Of an empty log.

@@ -3,6 +3,7 @@ import Foundation
 import Log
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Binlog files in a log of several segments.

@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Dumps that begin at places that earlier dumps have passed.

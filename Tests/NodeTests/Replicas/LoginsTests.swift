@@ -8,6 +8,7 @@ import NIOPosix
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Which clients can log in to the MySQL port, and how long they wait after wrong passwords.

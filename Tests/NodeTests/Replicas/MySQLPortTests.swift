@@ -5,6 +5,7 @@ import NIOEmbedded
 import NIOPosix
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct MySQLPortTests {

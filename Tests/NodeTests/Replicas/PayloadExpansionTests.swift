@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Compressed transactions for a reader that wants them expanded.

@@ -4,6 +4,7 @@ import NIOPosix
 import Testing
 
 @testable import MySQLClient
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct RefusalsTests {

@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// The binlog files that readers see after a change of the upstream.

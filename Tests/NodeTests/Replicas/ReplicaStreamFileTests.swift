@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Copies of the upstream's files that a reader makes.

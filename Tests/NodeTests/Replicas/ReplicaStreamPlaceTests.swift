@@ -4,6 +4,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Dumps from positions at which no stored event begins, and from the end of the log.

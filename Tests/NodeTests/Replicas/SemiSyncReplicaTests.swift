@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Semi-synchronous dumps. The assembler of the upstream connection reads them: it is the other side of the same protocol.

@@ -5,6 +5,7 @@ import Logging
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Users as the log has them, and their changes.

@@ -3,6 +3,7 @@ import ClusterAPI
 import Foundation
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct CertificateDatesTests {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import kingbus_node
+@testable import NodeBase
 
 @Suite struct SealerTests {
     private let key = [UInt8](repeating: 7, count: Sealer.keyBytes)

@@ -3,6 +3,7 @@ import Common
 import NIOCore
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// What a cluster of three reports about its secret files. The leader is n1.

@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeBase
 
 /// The change of the secret that encrypts the passwords in the log.
 @Suite struct SecretChangeTests {

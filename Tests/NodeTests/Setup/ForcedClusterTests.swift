@@ -7,6 +7,7 @@ import Raft
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// `--force-new-cluster`.

@@ -4,6 +4,7 @@ import Log
 import Logging
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 @Suite struct FormationTests {

@@ -5,6 +5,7 @@ import Log
 import NIOPosix
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Starts of a node whose MySQL port is in use.

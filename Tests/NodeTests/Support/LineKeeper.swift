@@ -1,6 +1,6 @@
 import Logging
 
-@testable import kingbus_node
+@testable import NodeBase
 
 /// Hands over each line that is logged.
 struct LineKeeper: LogHandler {

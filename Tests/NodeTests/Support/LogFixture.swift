@@ -2,6 +2,7 @@ import Common
 import Foundation
 import Log
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// A real log in a temporary directory, whose entries are committed as soon as they are durable.

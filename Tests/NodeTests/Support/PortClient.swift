@@ -5,6 +5,7 @@ import NIOCore
 import NIOEmbedded
 import NIOSSL
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// A client of the MySQL port whose connection is the real handler, without a socket.

@@ -1,8 +1,6 @@
 import Common
 import TestSupport
 
-@testable import kingbus_node
-
 /// An event of a source's binlog, and its position.
 struct SourceEvent {
     var bytes: [UInt8]

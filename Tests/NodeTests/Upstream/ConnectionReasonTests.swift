@@ -4,6 +4,7 @@ import NIOCore
 import NIOSSL
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Errors of connections and ports, in words for the user.

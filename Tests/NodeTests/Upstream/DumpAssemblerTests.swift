@@ -1,8 +1,9 @@
 import Common
 import Log
-import Testing
 import TestSupport
+import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Which events of a source's dump are stored, and the position after them.

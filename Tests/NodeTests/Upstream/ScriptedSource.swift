@@ -3,8 +3,6 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-@testable import kingbus_node
-
 /// A MySQL server as far as an upstream connection sees it: a value without IO.
 struct ScriptedSource: Sendable {
     /// Whether it lets nobody in.

@@ -1,6 +1,7 @@
 import Common
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Which ACKs a semi-synchronous source gets, and when.

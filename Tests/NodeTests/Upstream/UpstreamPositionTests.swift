@@ -1,6 +1,6 @@
 import Testing
 
-@testable import kingbus_node
+@testable import NodeBase
 
 @Suite struct UpstreamPositionTests {
     private func position(_ text: String) -> UpstreamPosition {

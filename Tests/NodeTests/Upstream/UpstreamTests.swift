@@ -8,6 +8,7 @@ import Raft
 import Synchronization
 import Testing
 
+@testable import NodeBase
 @testable import kingbus_node
 
 /// Which server the node connects to, and when.

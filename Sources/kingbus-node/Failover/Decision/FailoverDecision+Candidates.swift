@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import NodeBase
 
 /// Which servers can become the primary, and in which order.
 extension FailoverDecision {

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import NodeBase
 
 /// The servers beside the primary: former primaries are brought back, and a replica whose rows can differ is held.
 ///

@@ -2,6 +2,7 @@ import Common
 import FoundationEssentials
 import Logging
 import MySQLClient
+import NodeBase
 
 /// Undoes the transactions that only a former primary has: saves them as binlog files, and runs `flashback --rewind` on the server.
 ///

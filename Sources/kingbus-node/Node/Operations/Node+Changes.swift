@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import Log
 import NIOCore
+import NodeBase
 import Raft
 
 /// Changes that clients send to any node: a follower passes them on to the leader, and the leader commits them.

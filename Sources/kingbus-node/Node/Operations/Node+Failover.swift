@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NIOCore
+import NodeBase
 import ServiceLifecycle
 
 /// The change of the primary among the registered servers.

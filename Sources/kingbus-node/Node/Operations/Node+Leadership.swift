@@ -4,6 +4,7 @@ import HTTPTypes
 import Log
 import Logging
 import NIOCore
+import NodeBase
 import Raft
 import Synchronization
 

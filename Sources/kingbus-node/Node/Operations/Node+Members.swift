@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NIOCore
+import NodeBase
 import Raft
 
 /// Changes of the members. Only the leader makes them.

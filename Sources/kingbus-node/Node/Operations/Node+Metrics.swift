@@ -3,6 +3,7 @@ import Common
 import Log
 import MySQLClient
 import NIOCore
+import NodeBase
 
 /// `GET /metrics`.
 extension Node {

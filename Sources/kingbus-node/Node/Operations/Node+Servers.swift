@@ -4,6 +4,7 @@ import HTTPTypes
 import Logging
 import MySQLClient
 import NIOCore
+import NodeBase
 
 /// The registered MySQL servers.
 extension Node {

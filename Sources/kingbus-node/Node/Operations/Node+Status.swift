@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Log
 import NIOCore
+import NodeBase
 import Synchronization
 
 /// The state of the cluster and of this node, for the API.

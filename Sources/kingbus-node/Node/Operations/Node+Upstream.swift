@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NIOCore
+import NodeBase
 
 /// Changes of the upstream.
 extension Node {

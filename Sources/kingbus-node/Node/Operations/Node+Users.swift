@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import NodeBase
 
 /// Users of the MySQL port.
 extension Node {

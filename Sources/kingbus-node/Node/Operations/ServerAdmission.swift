@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import MySQLClient
+import NodeBase
 
 /// Decides whether a MySQL server can be registered.
 ///

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import NodeBase
 
 /// The new servers of the upstream, from a request.
 struct UpstreamReplacement: Sendable {

@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeBase
 
 /// A client that has connected before the node can serve.
 ///

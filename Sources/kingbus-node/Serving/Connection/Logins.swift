@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeBase
 import Synchronization
 
 /// Decides who can log in to the MySQL port, and when.

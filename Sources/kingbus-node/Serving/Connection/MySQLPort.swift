@@ -2,6 +2,7 @@ import Common
 import MySQLClient
 import NIOCore
 import NIOPosix
+import NodeBase
 import ServiceLifecycle
 import Synchronization
 

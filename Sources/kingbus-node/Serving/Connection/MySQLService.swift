@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeBase
 import Synchronization
 
 /// What all connections of the MySQL port share.

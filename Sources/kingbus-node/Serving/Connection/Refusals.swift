@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeBase
 import Synchronization
 
 /// The replicas and other readers that this node has refused recently.

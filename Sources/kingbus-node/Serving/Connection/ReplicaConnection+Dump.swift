@@ -2,6 +2,7 @@ import Common
 import Log
 import Logging
 import NIOCore
+import NodeBase
 
 /// The commands that begin a dump, and what a client sends during one.
 extension ReplicaConnection {

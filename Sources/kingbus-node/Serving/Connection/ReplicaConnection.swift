@@ -4,6 +4,7 @@ import MySQLClient
 import NIOCore
 import NIOSSL
 import NIOTLS
+import NodeBase
 
 /// One connection to the MySQL port: login, commands, and dumps (``ReplicaDump``).
 ///

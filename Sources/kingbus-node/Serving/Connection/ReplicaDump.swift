@@ -3,6 +3,7 @@ import Log
 import Logging
 import MySQLClient
 import NIOCore
+import NodeBase
 
 /// A dump on a connection: it sends what the log has, as fast as the reader takes it, and heartbeats when there is nothing.
 ///

@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeBase
 import Synchronization
 
 /// The connections of this node's MySQL port: who is connected, what each connection does, and how to end it.

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeBase
 
 /// Corrects the reader's count of its position, with events that are not in the log.
 extension DumpWriter {

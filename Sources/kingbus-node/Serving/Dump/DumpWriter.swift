@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeBase
 
 /// The part of a dump that writes: the selected events as packets, and the events that keep the reader's position right.
 final class DumpWriter {

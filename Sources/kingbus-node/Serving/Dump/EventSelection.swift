@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 
 /// The part of a dump that selects: which events at a ``LogCursor`` the reader gets. It leaves out aborted transactions, those that the
 /// reader has, and everything before the place that it asked for.

@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 
 /// The part of a dump that reads: its place in the committed log, and what is known there about the upstream's file.
 ///

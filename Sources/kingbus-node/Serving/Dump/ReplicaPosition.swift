@@ -1,4 +1,5 @@
 import Common
+import NodeBase
 
 /// The reader's own count of its position in the upstream's files, and the events that correct this count.
 ///

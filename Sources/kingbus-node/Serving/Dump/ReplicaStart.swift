@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 
 /// Where in the log a dump begins.
 struct ReplicaStart {

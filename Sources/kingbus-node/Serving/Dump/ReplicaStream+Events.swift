@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeBase
 
 /// Passes the events of an entry from the cursor through the selection to the writer.
 extension ReplicaStream {

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeBase
 
 /// Reads committed transactions from segment files and writes them as packets, for one replica or other reader.
 ///

@@ -1,4 +1,5 @@
 import Common
+import NodeBase
 
 /// Lists binlog files in the order of the log.
 struct BinlogFileList {

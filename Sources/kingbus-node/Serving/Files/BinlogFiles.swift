@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 
 /// Finds the upstream's binlog files, and positions in them, in the log.
 ///

@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeBase
 import Synchronization
 
 /// A place before an entry, with all that a dump must know to begin there.

@@ -5,8 +5,8 @@ import Common
 ///     let fields = ChangedFields(old.auditedFields, new.auditedFields)
 ///     fields.before    // ["retain_age=none", "user cdc=none"]
 ///     fields.after     // ["retain_age=604800", "user cdc=(set)"]
-struct ChangedFields: Hashable, Sendable {
-    enum Value: Hashable, Sendable {
+package struct ChangedFields: Hashable, Sendable {
+    package enum Value: Hashable, Sendable {
         case text(String)
         /// The value must not be shown, only the fact that it has changed.
         case secret([UInt8])
@@ -17,7 +17,7 @@ struct ChangedFields: Hashable, Sendable {
 
     var isEmpty: Bool { after.isEmpty }
 
-    init(_ old: [String: Value], _ new: [String: Value]) {
+    package init(_ old: [String: Value], _ new: [String: Value]) {
         for name in Set(old.keys).union(new.keys).sorted() where old[name] != new[name] {
             before.append("\(name)=\(Self.text(old[name], secret: "(secret)"))")
             after.append("\(name)=\(Self.text(new[name], secret: old[name] == nil ? "(set)" : "(changed)"))")
@@ -38,7 +38,7 @@ extension ClusterSettings {
     private static let maxSetBytes = 500
 
     /// The settings that a person can change. Values that the cluster stores by itself are left out, such as the positions of consumers.
-    var auditedFields: [String: ChangedFields.Value] {
+    package var auditedFields: [String: ChangedFields.Value] {
         var fields: [String: ChangedFields.Value] = [
             "segment_size": .text("\(segmentSize)"), "upstream_started": .text("\(upstream.isStarted)"),
         ]
@@ -71,7 +71,7 @@ extension ClusterSettings {
 }
 
 extension Membership {
-    var auditedFields: [String: ChangedFields.Value] {
+    package var auditedFields: [String: ChangedFields.Value] {
         Dictionary(members.map { ($0.name, .text("\($0.role) \($0.peerAddress)")) }) { _, last in last }
     }
 }

@@ -1,14 +1,14 @@
 import FoundationEssentials
 
 /// The wall clock.
-enum UnixTime {
+package enum UnixTime {
     /// Seconds since 1970, UTC, and the rest in microseconds.
-    static var now: (seconds: UInt64, microseconds: UInt32) {
+    package static var now: (seconds: UInt64, microseconds: UInt32) {
         let time = max(0, Date().timeIntervalSince1970)
         let seconds = UInt64(time)
         return (seconds, UInt32((time - Double(seconds)) * 1_000_000))
     }
 
     /// `2026-01-31T10:20:30Z`.
-    static func text(_ seconds: UInt64) -> String { Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601) }
+    package static func text(_ seconds: UInt64) -> String { Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601) }
 }

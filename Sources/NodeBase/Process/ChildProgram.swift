@@ -4,7 +4,7 @@ import Glibc
 import MySQLClient
 
 /// Another program of Kingbus, from the folder of this one. It runs without a shell.
-struct ChildProgram {
+package struct ChildProgram {
     var name: String
     var arguments: [String]
     /// What is added to this process's environment. Unlike the arguments, other users cannot see it.
@@ -12,7 +12,7 @@ struct ChildProgram {
     /// The file to which the program's output and errors are appended.
     var output: String
 
-    init(name: String, arguments: [String], environment: [String: String] = [:], output: String) {
+    package init(name: String, arguments: [String], environment: [String: String] = [:], output: String) {
         self.name = name
         self.arguments = arguments
         self.environment = environment
@@ -25,7 +25,7 @@ struct ChildProgram {
     /// Waits until the program has ended.
     ///
     /// - Returns: its exit code; nil if it was killed, because the time was over or the stopper ended the waiting.
-    func run(within milliseconds: UInt64, stopper: Stopper) throws(SetupError) -> Int32? {
+    package func run(within milliseconds: UInt64, stopper: Stopper) throws(SetupError) -> Int32? {
         let deadline = MonotonicTime.inMilliseconds(milliseconds)
         let pid = try start()
         var status: Int32 = 0

@@ -1,16 +1,16 @@
 import Common
 
 /// A user of the MySQL port, and the passwords that it can log in with.
-struct Account: Sendable {
+package struct Account: Sendable {
     /// Nil if it cannot be decrypted. The user then cannot log in.
-    var password: PasswordVerifier?
+    package var password: PasswordVerifier?
     /// The password before the last change, and the time from which it no longer works.
     var oldPassword: (verifier: PasswordVerifier, end: UInt64)?
 
     /// The verifiers of the passwords that work at a time, the newest first.
     ///
     /// - Parameter time: seconds since 1970.
-    func verifiers(at time: UInt64) -> [PasswordVerifier] {
+    package func verifiers(at time: UInt64) -> [PasswordVerifier] {
         let current = password.map { [$0] } ?? []
         guard let oldPassword, time < oldPassword.end else { return current }
         return current + [oldPassword.verifier]
@@ -18,18 +18,18 @@ struct Account: Sendable {
 }
 
 extension Sealer {
-    func seal(_ verifier: PasswordVerifier, of user: String) throws -> [UInt8] {
+    package func seal(_ verifier: PasswordVerifier, of user: String) throws -> [UInt8] {
         try seal(verifier.encoded().withBytes { Array($0) }, label: ClusterSettings.PasswordOwner.user(user).label)
     }
 
     /// Not inlined: the optimiser of Swift 6.3 crashes on the span in a loop.
-    @inline(never) func openVerifier(_ sealed: [UInt8], of user: String) throws -> PasswordVerifier {
+    @inline(never) package func openVerifier(_ sealed: [UInt8], of user: String) throws -> PasswordVerifier {
         let bytes = try open(sealed, label: ClusterSettings.PasswordOwner.user(user).label)
         return try PasswordVerifier(decoding: bytes.span.bytes)
     }
 
     /// The accounts of a cluster, by the names of their users.
-    func accounts(_ settings: ClusterSettings) -> [String: Account] {
+    package func accounts(_ settings: ClusterSettings) -> [String: Account] {
         var accounts: [String: Account] = [:]
         for user in settings.users {
             var account = Account(password: try? openVerifier(user.sealedVerifier, of: user.name), oldPassword: nil)

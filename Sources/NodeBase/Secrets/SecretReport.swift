@@ -1,21 +1,21 @@
 import Common
 
 /// What a member reports about its secret file. It contains no secret. Like ``ClusterReport``, it may only get new fields that are optional.
-struct SecretReport: Codable, Hashable, Sendable {
+package struct SecretReport: Codable, Hashable, Sendable {
     /// The most passwords that ``unreadable`` names.
     private static let maxNames = 20
 
     /// Identifies the secret in the first line of the file.
-    var first: String
+    package var first: String
     /// Identifies the key check in the last settings that the member has applied. If it is not the leader's, the member is behind, and will soon get
     /// passwords that are sealed with another secret.
-    var check: String
+    package var check: String
     /// Whether passwords in the log also need another secret than the first one.
-    var needsOther = false
+    package var needsOther = false
     /// Whether the file lacks the cluster's secret, with which new passwords are encrypted.
-    var lacksClusterSecret = false
+    package var lacksClusterSecret = false
     /// Passwords that cannot be decrypted, such as `upstream`, `user repl` and `server db1`.
-    var unreadable: [String] = []
+    package var unreadable: [String] = []
 
     init(first: String, check: String) {
         self.first = first
@@ -23,10 +23,10 @@ struct SecretReport: Codable, Hashable, Sendable {
     }
 
     /// Whether some passwords cannot be decrypted, or new ones cannot be stored.
-    var isWrong: Bool { lacksClusterSecret || !unreadable.isEmpty }
+    package var isWrong: Bool { lacksClusterSecret || !unreadable.isEmpty }
 
     /// Whether the leader should encrypt the passwords again.
-    var isOutdated: Bool { lacksClusterSecret || needsOther }
+    package var isOutdated: Bool { lacksClusterSecret || needsOther }
 
     mutating func note(unreadable owner: ClusterSettings.PasswordOwner) {
         let name: String

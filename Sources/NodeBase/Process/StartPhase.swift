@@ -1,22 +1,22 @@
 /// What a node is doing between its start and the time when it can serve. Clients that connect in the meantime get this as the reason.
-struct StartPhase: Hashable, Sendable {
+package struct StartPhase: Hashable, Sendable {
     /// Completes the sentence "this node is starting: …".
     var text: String
     /// The current problems. They may contain addresses of the cluster, so only clients that have logged in get them.
     var problems: [String] = []
     /// Whether the phase is so short that clients should wait for its end.
-    var isShort = false
+    package var isShort = false
 
     /// Everything that depends neither on an operator nor on another member.
-    static let opening = StartPhase(text: "it opens its log", isShort: true)
-    static let repairing = StartPhase(text: "a file of its log is damaged, and it waits for a copy from another member")
+    package static let opening = StartPhase(text: "it opens its log", isShort: true)
+    package static let repairing = StartPhase(text: "a file of its log is damaged, and it waits for a copy from another member")
 
     /// The data directory is empty.
-    static func founding(_ problems: [String], isShort: Bool) -> StartPhase {
+    package static func founding(_ problems: [String], isShort: Bool) -> StartPhase {
         StartPhase(text: "it waits for its cluster", problems: problems, isShort: isShort)
     }
 
     /// The reason for a client that has not logged in.
-    var message: String { "this node is starting: \(text)" }
-    var fullMessage: String { ([message] + problems).joined(separator: "; ") }
+    package var message: String { "this node is starting: \(text)" }
+    package var fullMessage: String { ([message] + problems).joined(separator: "; ") }
 }

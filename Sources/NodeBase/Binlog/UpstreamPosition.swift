@@ -1,11 +1,11 @@
 import Common
 
 /// A place in the upstream's binlog files: a file's name and a 64-bit offset in it.
-struct UpstreamPosition: Hashable, Sendable {
-    var file: [UInt8]
-    var offset: UInt64
+package struct UpstreamPosition: Hashable, Sendable {
+    package var file: [UInt8]
+    package var offset: UInt64
 
-    init(file: [UInt8], offset: UInt64) {
+    package init(file: [UInt8], offset: UInt64) {
         self.file = file
         self.offset = offset
     }
@@ -14,7 +14,7 @@ struct UpstreamPosition: Hashable, Sendable {
     ///
     /// The file names of one server differ in the number after the last dot. If the base names differ, an administrator has renamed the files, and
     /// this place counts as the later one. Names that begin with an epoch (``ServedNames``) are ordered by the epoch first.
-    func isAtOrAfter(_ other: UpstreamPosition) -> Bool {
+    package func isAtOrAfter(_ other: UpstreamPosition) -> Bool {
         if file == other.file { return offset >= other.offset }
         let (epoch, otherEpoch) = (ServedNames.epoch(of: file), ServedNames.epoch(of: other.file))
         guard epoch == otherEpoch else { return epoch > otherEpoch }
@@ -23,7 +23,7 @@ struct UpstreamPosition: Hashable, Sendable {
     }
 
     /// Whether the file names show which of the two places comes first.
-    func isComparable(to other: UpstreamPosition) -> Bool {
+    package func isComparable(to other: UpstreamPosition) -> Bool {
         if file == other.file || ServedNames.epoch(of: file) != ServedNames.epoch(of: other.file) { return true }
         guard let mine = Self.split(file), let theirs = Self.split(other.file) else { return false }
         return mine.base.elementsEqual(theirs.base)
@@ -32,7 +32,7 @@ struct UpstreamPosition: Hashable, Sendable {
     /// The names of the files that a server writes after one of its files, up to another one.
     ///
     /// - Parameter limit: if there are more files, or the names do not show their order, only the last name is returned.
-    static func files(after first: [UInt8], through last: [UInt8], atMost limit: UInt64) -> [[UInt8]] {
+    package static func files(after first: [UInt8], through last: [UInt8], atMost limit: UInt64) -> [[UInt8]] {
         guard let from = split(first), let to = split(last), from.base.elementsEqual(to.base), from.number < to.number,
             to.number - from.number <= limit
         else { return [last] }
@@ -45,7 +45,7 @@ struct UpstreamPosition: Hashable, Sendable {
     }
 
     /// Whether this place is in the file that a server writes after one of its files.
-    func isInNextFile(after file: [UInt8]) -> Bool {
+    package func isInNextFile(after file: [UInt8]) -> Bool {
         guard let mine = Self.split(self.file), let theirs = Self.split(file), mine.base.elementsEqual(theirs.base) else { return false }
         return mine.number > 0 && mine.number - 1 == theirs.number
     }
@@ -60,7 +60,7 @@ struct UpstreamPosition: Hashable, Sendable {
 
     /// Moves to the beginning of an event. Only the low 32 bits of the event's end are known, so this is the nearest place that fits them and is not
     /// before the current one.
-    mutating func advance(toStartOf eventLength: UInt32, endingAt end32: UInt32) {
+    package mutating func advance(toStartOf eventLength: UInt32, endingAt end32: UInt32) {
         offset = EventHeader.start(ofLength: eventLength, endingAt: end32, notBefore: offset)
     }
 }

@@ -9,7 +9,7 @@ extension Logger {
     ///   - what: what has changed, in one or two words.
     ///   - before: how it was. Neither this nor `after` may contain a secret.
     ///   - origin: nil if the cluster has made the change by itself.
-    func change(_ what: String, from before: String? = nil, to after: String, by origin: ChangeOrigin? = ChangeOrigin.current) {
+    package func change(_ what: String, from before: String? = nil, to after: String, by origin: ChangeOrigin? = ChangeOrigin.current) {
         var metadata: Metadata = ["to": "\(after)", "by": "\(origin.map { $0.address ?? "unknown" } ?? "cluster")"]
         metadata["from"] = before.map { "\($0)" }
         metadata["request"] = origin.map { "\($0.request)" }
@@ -20,7 +20,7 @@ extension Logger {
     }
 
     /// Writes a line of the audit trail, unless the fields are equal.
-    func change(_ what: String, _ fields: ChangedFields, by origin: ChangeOrigin?) {
+    package func change(_ what: String, _ fields: ChangedFields, by origin: ChangeOrigin?) {
         guard !fields.isEmpty else { return }
         change(what, from: fields.before.joined(separator: ", "), to: fields.after.joined(separator: ", "), by: origin)
     }

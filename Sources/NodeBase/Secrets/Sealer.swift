@@ -7,10 +7,10 @@ import Synchronization
 /// The settings of the cluster contain a key check, a known text that is sealed with the cluster's secret. New passwords are sealed with the same
 /// secret, so every member that can open the existing passwords can open the new ones. To change it, an operator writes another secret to the first
 /// line of the file on all members. The leader then seals everything again: ``sealAgain(_:)``.
-final class Sealer: Sendable {
+package final class Sealer: Sendable {
     static let keyBytes = SecretKey.byteCount
     /// The label of the passwords for MySQL servers.
-    static let serverPasswordLabel = "upstream-password"
+    package static let serverPasswordLabel = "upstream-password"
     private static let checkLabel = "key-check"
     /// The text that is sealed as the key check.
     private static let checkText = Array("kingbus".utf8)
@@ -35,11 +35,11 @@ final class Sealer: Sendable {
     /// Reads the secret file, or creates one if it does not exist.
     ///
     /// - Parameter makesKey: whether a secret may be created.
-    convenience init(file path: String, makesKey: Bool = true) throws(SetupError) {
+    package convenience init(file path: String, makesKey: Bool = true) throws(SetupError) {
         self.init(keys: try KeyFile.read(path, makesKey: makesKey))
     }
 
-    static func randomBytes(_ count: Int) throws(SetupError) -> [UInt8] {
+    package static func randomBytes(_ count: Int) throws(SetupError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         guard RAND_bytes(&bytes, Int32(count)) == 1 else { throw SetupError("the system cannot provide random bytes") }
         return bytes
@@ -53,7 +53,7 @@ final class Sealer: Sendable {
     ///
     /// - Parameter label: what the value is for.
     /// - Throws: ``SetupError`` if the secret file does not have the cluster's secret. Other members could not open the value.
-    func seal(_ plain: [UInt8], label: String) throws(SetupError) -> [UInt8] {
+    package func seal(_ plain: [UInt8], label: String) throws(SetupError) -> [UInt8] {
         let (keys, check) = state.withLock { ($0.keys, $0.settings.keyCheck) }
         guard let key = check.isEmpty ? keys.first : keys.first(where: { $0.open(check, label: Self.checkLabel) != nil }) else {
             throw SetupError("the secret file does not have the cluster's secret, so no password can be stored")
@@ -62,21 +62,21 @@ final class Sealer: Sendable {
     }
 
     /// - Throws: ``SetupError`` if the value was sealed with a secret that the file does not have, or with another label, or was changed.
-    func open(_ sealed: [UInt8], label: String) throws(SetupError) -> [UInt8] {
+    package func open(_ sealed: [UInt8], label: String) throws(SetupError) -> [UInt8] {
         for key in keys { if let plain = key.open(sealed, label: label) { return plain } }
         throw SetupError("a password in the log cannot be decrypted: the secret file does not have the secret that it was encrypted with")
     }
 
     /// The value by which members recognise the cluster's secret, for a new cluster.
-    func makeKeyCheck() throws(SetupError) -> [UInt8] { try keys[0].seal(Self.checkText, label: Self.checkLabel) }
+    package func makeKeyCheck() throws(SetupError) -> [UInt8] { try keys[0].seal(Self.checkText, label: Self.checkLabel) }
 
     // MARK: - Change of the secret
 
     /// What this node reports to the other members.
-    var report: SecretReport { state.withLock { $0.report } }
+    package var report: SecretReport { state.withLock { $0.report } }
 
     /// Takes over the cluster's settings. Call this at the start and after each change.
-    func follow(_ settings: ClusterSettings) {
+    package func follow(_ settings: ClusterSettings) {
         state.withLock { state in
             state.settings = settings
             state.report = Self.report(state.keys, settings)
@@ -86,7 +86,7 @@ final class Sealer: Sendable {
     /// Takes over the secrets of a changed file. Those that the log still needs stay in memory, even if the file no longer has them.
     ///
     /// - Returns: false if the file lacks a secret that the log still needs. If all members restarted now, passwords would be lost.
-    func replaceKeys(with keys: [SecretKey]) -> Bool {
+    package func replaceKeys(with keys: [SecretKey]) -> Bool {
         state.withLock { state in
             var missing: [SecretKey] = []
             for value in Self.sealedValues(state.settings) where !keys.contains(where: value.isSealed(with:)) {
@@ -101,7 +101,7 @@ final class Sealer: Sendable {
     /// Seals the key check and all passwords with the first secret of the file. Passwords that cannot be opened stay as they are.
     ///
     /// - Returns: whether anything has changed.
-    func sealAgain(_ settings: inout ClusterSettings) throws(SetupError) -> Bool {
+    package func sealAgain(_ settings: inout ClusterSettings) throws(SetupError) -> Bool {
         let keys = keys
         // Equal values stay equal: the upstream's password may be a copy of a registered server's.
         var renewed: [[UInt8]: [UInt8]] = [:]

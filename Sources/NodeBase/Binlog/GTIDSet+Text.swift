@@ -2,15 +2,15 @@ import Common
 
 extension GTIDSet {
     /// The longest part of a set in one line of the log.
-    static let maxLoggedBytes = 1 << 10
+    package static let maxLoggedBytes = 1 << 10
 
     /// The set as text for a message, without the end of a long one.
-    var brief: String { text(upTo: Self.maxLoggedBytes) }
+    package var brief: String { text(upTo: Self.maxLoggedBytes) }
 
     /// The set as text, cut after `maxBytes` and then ended by "…".
     ///
     /// Only that part of the set is converted: a client may send one with millions of ranges.
-    func text(upTo maxBytes: Int) -> String {
+    package func text(upTo maxBytes: Int) -> String {
         var beginning = GTIDSet()
         // Each range takes at least two bytes.
         var rangesLeft = maxBytes / 2 + 1

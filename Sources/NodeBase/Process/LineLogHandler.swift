@@ -3,7 +3,7 @@ import Logging
 import Synchronization
 
 /// How log lines are written: `--log-format`.
-enum LogFormat: String, CaseIterable, Sendable {
+package enum LogFormat: String, CaseIterable, Sendable {
     /// For people: time, level, message and details.
     ///
     ///     2026-01-31T10:20:30.123Z warning the upstream db1:3306 refuses the login of 'repl' code=access_denied hint="Set the right password …"
@@ -15,43 +15,43 @@ enum LogFormat: String, CaseIterable, Sendable {
 }
 
 /// Writes log lines to standard error.
-struct LineLogHandler: LogHandler {
+package struct LineLogHandler: LogHandler {
     private static let levels = Logger.Level.allCases
     /// Index in ``levels`` of the common level: that of all loggers without their own.
     private static let commonLevel = Atomic(2)
     private static let writesJSON = Atomic(false)
 
     private var ownLevel: Logger.Level?
-    var logLevel: Logger.Level {
+    package var logLevel: Logger.Level {
         get { ownLevel ?? Self.levels[Self.commonLevel.load(ordering: .relaxed)] }
         set { ownLevel = newValue }
     }
-    var metadata: Logger.Metadata = [:]
+    package var metadata: Logger.Metadata = [:]
 
-    init() {}
+    package init() {}
 
     /// Changes the common level. This is possible at any time.
-    static func setLevel(_ level: Logger.Level) {
+    package static func setLevel(_ level: Logger.Level) {
         commonLevel.store(levels.firstIndex(of: level) ?? 0, ordering: .relaxed)
     }
 
     /// Changes the format of all loggers.
-    static func setFormat(_ format: LogFormat) { writesJSON.store(format == .json, ordering: .relaxed) }
+    package static func setFormat(_ format: LogFormat) { writesJSON.store(format == .json, ordering: .relaxed) }
 
     private static var format: LogFormat { writesJSON.load(ordering: .relaxed) ? .json : .text }
 
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+    package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
         set { metadata[key] = newValue }
     }
 
-    func log(event: LogEvent) {
+    package func log(event: LogEvent) {
         let details = metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }).mapValues { "\($0)" }
         StandardError.write(Self.line(event.level, "\(event.message)", details, as: Self.format))
     }
 
     /// Writes a message that concerns the whole process, such as the reason for its end. It needs no logger.
-    static func report(_ message: String, at level: Logger.Level = .critical) {
+    package static func report(_ message: String, at level: Logger.Level = .critical) {
         StandardError.write(format == .json ? line(level, message, [:], as: .json) : "kingbus-node: \(message)")
     }
 
@@ -92,7 +92,7 @@ struct LineLogHandler: LogHandler {
     }
 
     /// The same with at most `maxBytes`. A longer text is cut between two characters or escapes, and ends with "…".
-    static func onOneLine(_ text: String, upTo maxBytes: Int) -> String {
+    package static func onOneLine(_ text: String, upTo maxBytes: Int) -> String {
         let ellipsis = "…"
         var line = ""
         // The part of the line that is kept if the text is too long.

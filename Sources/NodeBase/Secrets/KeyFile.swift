@@ -6,7 +6,7 @@ import ToolArguments
 /// The file of `--secret-file`: one secret a line, as 64 hexadecimal digits.
 ///
 /// Passwords are encrypted with the first secret. The others only decrypt what was encrypted before the first one was added.
-enum KeyFile {
+package enum KeyFile {
     static let maxKeys = 16
     private static let maxBytes = 4096
 
@@ -66,7 +66,7 @@ enum KeyFile {
     ///
     /// - Returns: nil if the file was removed after the start, or can be read only once, because it is a pipe.
     /// - Throws: as ``read(_:makesKey:)``.
-    static func reread(_ path: String) throws(SetupError) -> [SecretKey]? {
+    package static func reread(_ path: String) throws(SetupError) -> [SecretKey]? {
         guard access(path, F_OK) == 0 || errno != ENOENT, !isPipe(path) else { return nil }
         return try read(path, makesKey: false)
     }

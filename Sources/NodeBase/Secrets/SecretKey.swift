@@ -4,7 +4,7 @@ import CLibcrypto
 ///
 /// A sealed value is a nonce of 12 bytes, the encrypted bytes, and a tag of 16 bytes. A label says what it is for, and is authenticated, too. So
 /// a sealed password cannot be used as something else.
-struct SecretKey: Hashable, Sendable {
+package struct SecretKey: Hashable, Sendable {
     static let byteCount = 32
     private static let nonceBytes = 12
     private static let tagBytes = 16

@@ -1,12 +1,12 @@
 import Glibc
 
 /// Why the node cannot start, or a request cannot be carried out, as one line for a person: what is wrong, where, and what to do.
-struct SetupError: Error, Hashable, Sendable, CustomStringConvertible {
-    var description: String
+package struct SetupError: Error, Hashable, Sendable, CustomStringConvertible {
+    package var description: String
     /// The exit code of the process.
-    var exitCode: Int32
+    package var exitCode: Int32
 
-    init(_ description: String, exitCode: Int32 = 1) {
+    package init(_ description: String, exitCode: Int32 = 1) {
         self.description = description
         self.exitCode = exitCode
     }
@@ -15,16 +15,16 @@ struct SetupError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Ends a node that must not continue, because its disk has failed or its log contradicts itself.
 ///
 /// The process ends at once, as in a crash. Everything that was acknowledged is durable, and nothing else may be acknowledged any more.
-struct NodeFailure: Sendable {
-    init() {}
+package struct NodeFailure: Sendable {
+    package init() {}
 
-    func end(_ reason: String) -> Never {
+    package func end(_ reason: String) -> Never {
         LineLogHandler.report("\(reason); the process ends, and reads the disk again at its next start")
         _exit(1)
     }
 
     /// Ends a node whose data directory must not be used any more.
-    func refuse(_ reason: String) -> Never {
+    package func refuse(_ reason: String) -> Never {
         LineLogHandler.report(reason)
         _exit(65)
     }
