@@ -2,7 +2,7 @@ import Common
 import Glibc
 import Log
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 /// Reads one node's committed segments, as a replica's dump does, and compares every byte with the source's.
 final class SegmentFollower {

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOEmbedded
 
+@testable import NodeConsensus
 @testable import Raft
 @testable import kingbus_node
 

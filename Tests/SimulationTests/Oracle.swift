@@ -1,8 +1,8 @@
 import Common
 import Log
 
+@testable import NodeConsensus
 @testable import Raft
-@testable import kingbus_node
 
 /// Observes all nodes, and checks the rules that must always hold.
 struct Oracle {

@@ -1,3 +1,4 @@
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// The part of a node that reads from the source while the node leads.

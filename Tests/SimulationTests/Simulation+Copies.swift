@@ -1,6 +1,7 @@
 import Log
 import TestSupport
 
+@testable import NodeConsensus
 @testable import Raft
 @testable import kingbus_node
 

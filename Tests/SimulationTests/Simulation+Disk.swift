@@ -4,7 +4,7 @@ import NIOEmbedded
 import Raft
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 extension Simulation {
     /// Starts to write what is submitted, as the log's thread does, unless the disk is writing.

@@ -5,7 +5,7 @@ import NIOEmbedded
 import Raft
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 extension Simulation {
     /// Causes a fault, and another one later.

@@ -2,6 +2,7 @@ import Common
 import Log
 import Raft
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 extension Simulation {

@@ -6,6 +6,7 @@ import NIOEmbedded
 import Raft
 import TestSupport
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// How a process ends.

@@ -3,7 +3,7 @@ import NIOCore
 import Raft
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 extension Simulation {
     private static let interval: UInt64 = 250_000

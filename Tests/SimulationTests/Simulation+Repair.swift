@@ -3,6 +3,7 @@ import Log
 import Raft
 import TestSupport
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Damage in closed files, and copies from other members, as in `Repair` and `LogOpening`.

@@ -2,8 +2,8 @@ import Common
 import TestSupport
 
 @testable import Log
+@testable import NodeConsensus
 @testable import Raft
-@testable import kingbus_node
 
 /// The effects of ``Sabotage``.
 extension Simulation {

@@ -2,6 +2,7 @@ import Common
 import NIOCore
 import Raft
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Nodes that run an older build until they are upgraded, and leaders that raise the feature level after that.

@@ -3,6 +3,7 @@ import Log
 import TestSupport
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 extension Simulation {

@@ -6,7 +6,7 @@ import NIOEmbedded
 import Raft
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 /// One run: a cluster with the product's consensus and logs, on simulated disks, networks and clocks, first with faults and then without.
 ///

@@ -3,6 +3,7 @@ import Common
 import Log
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.

@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeConsensus
 import Raft
 import Synchronization
 

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import NodeBase
+import NodeConsensus
 import Raft
 
 /// The secret files of the members, by their reports.

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import NIOCore
+import NodeConsensus
 import Raft
 
 /// The cluster as one node sees it, from its own state and the other members' reports.

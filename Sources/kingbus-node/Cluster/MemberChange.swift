@@ -1,5 +1,6 @@
 import Common
 import HTTPTypes
+import NodeConsensus
 
 /// The rules for changes of the membership, as pure functions.
 enum MemberChange {

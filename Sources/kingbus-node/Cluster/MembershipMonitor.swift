@@ -3,6 +3,7 @@ import Common
 import Log
 import Logging
 import NIOCore
+import NodeConsensus
 import Raft
 import Synchronization
 

@@ -3,6 +3,7 @@ import Common
 import Logging
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// Keeps the passwords in the log usable while the secret that encrypts them is changed.
 final class SecretRotation: Sendable {

@@ -4,6 +4,7 @@ import HTTPTypes
 import Logging
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Raft
 
 /// Changes the cluster's settings on the leader, and waits until the change is committed. Any thread may use it.

@@ -6,6 +6,7 @@ import Logging
 import MySQLClient
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Raft
 import Synchronization
 

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeConsensus
 import Raft
 
 /// Reads a connection that another node has opened: first its hello, then messages, requests and reports.

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeConsensus
 import Raft
 
 /// Collects the entries of an append, and checks that each follows the one before it.

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeConsensus
 import Raft
 
 /// The queue of everything that must be sent to one member.

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeConsensus
 import Raft
 
 /// The members to which this node connects.

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeConsensus
 import Raft
 
 /// Files of the log that other members get from this node.

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import NodeBase
+import NodeConsensus
 import Raft
 import Synchronization
 

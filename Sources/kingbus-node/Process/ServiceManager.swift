@@ -1,5 +1,6 @@
 import Glibc
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// Reports to systemd, or to another service manager that started this process, whether the node is ready and what it does.

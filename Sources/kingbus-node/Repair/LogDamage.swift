@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodeConsensus
 
 /// A damaged file of the log. Another member's copy must replace it before the node starts.
 struct LogDamage: Sendable {

@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOPosix
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// Finds and replaces damaged files of the log. It reads all closed segments in the background, and checks files in which a reader has found an

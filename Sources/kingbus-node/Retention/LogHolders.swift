@@ -1,5 +1,6 @@
 import Common
 import HTTPTypes
+import NodeConsensus
 import Raft
 
 extension ClusterView {

@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeBase
+import NodeConsensus
 import Raft
 
 /// Purges the beginning of the log, as the retention settings or a request demand. Only the leader decides what is purged.

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NodeBase
+import NodeConsensus
 import Raft
 
 /// Creates a cluster's first entry.

@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOPosix
 import NodeBase
+import NodeConsensus
 
 /// Carries out `--force-new-cluster`: after the loss of most members, this node continues as the only member of a new cluster.
 ///

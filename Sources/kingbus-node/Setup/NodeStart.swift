@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeBase
+import NodeConsensus
 import ToolArguments
 
 /// Everything that a node needs to run: a log that belongs to a cluster, and connections to the other members.

@@ -1,6 +1,7 @@
 import Common
 import Logging
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// Stores the upstream and the first user of the options in the log, if the cluster has none.

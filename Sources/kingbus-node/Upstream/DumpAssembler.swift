@@ -1,6 +1,7 @@
 import Common
 import Log
 import NodeBase
+import NodeConsensus
 
 /// Turns the bytes of a dump connection into batches for the log: packets into events, events into transactions.
 ///

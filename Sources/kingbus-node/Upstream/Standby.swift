@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Logging
 import NIOCore
+import NodeConsensus
 import Synchronization
 
 /// A connection to a semi-synchronous primary that is logged in and can begin to dump at any time.

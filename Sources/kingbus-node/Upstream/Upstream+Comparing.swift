@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOCore
 import NIOPosix
+import NodeConsensus
 
 /// Checks that a server has the same history as the log: compares the commit time of a transaction that both have.
 ///

@@ -4,6 +4,7 @@ import MySQLClient
 import NIOCore
 import NIOPosix
 import NodeBase
+import NodeConsensus
 
 /// Separate connections that check a server. They do not disturb the dump.
 extension Upstream {

@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// Moves events from the dump into the log, and acknowledges committed ones to the source.

@@ -1,6 +1,7 @@
 import Common
 import Logging
 import NIOCore
+import NodeConsensus
 
 /// Questions to servers before a change that a person has requested.
 extension Upstream {

@@ -1,6 +1,7 @@
 import Common
 import Logging
 import NIOCore
+import NodeConsensus
 import Synchronization
 
 /// Checks of the candidates during a dump from one of them.

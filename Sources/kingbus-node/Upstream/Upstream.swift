@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeBase
+import NodeConsensus
 import Raft
 import Synchronization
 

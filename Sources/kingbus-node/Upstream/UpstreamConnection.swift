@@ -4,6 +4,7 @@ import MySQLClient
 import NIOCore
 import NIOTLS
 import NodeBase
+import NodeConsensus
 
 /// One connection to a server of the upstream: login, preparation, dump. It passes batches to its owner, and stops reading while the owner cannot
 /// take more. A connection that only checks the server, or only compares a transaction, ends after the answer.

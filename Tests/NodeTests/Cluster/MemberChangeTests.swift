@@ -3,6 +3,7 @@ import Common
 import Hummingbird
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 @Suite struct MemberChangeTests {

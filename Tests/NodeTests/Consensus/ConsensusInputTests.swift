@@ -7,7 +7,7 @@ import NIOEmbedded
 import Raft
 import Testing
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 /// Inputs that reach a leader at the wrong moment, or that a correct member never sends. The test controls the log's disk and the clock.
 @Suite struct ConsensusInputTests {

@@ -9,7 +9,7 @@ import Synchronization
 import Testing
 
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeConsensus
 
 /// The consensus of a one-member cluster over a real log.
 @Suite struct ConsensusTests {

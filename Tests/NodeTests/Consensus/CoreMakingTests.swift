@@ -4,7 +4,7 @@ import Log
 import Raft
 import Testing
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 /// The Raft core that a node makes from its recovered log.
 @Suite struct CoreMakingTests {

@@ -3,6 +3,7 @@ import Log
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// What a node that has just started reports about the end of its log.

@@ -3,7 +3,7 @@ import Foundation
 import Log
 import Testing
 
-@testable import kingbus_node
+@testable import NodeConsensus
 
 /// The node reads only those parts of the log that it needs.
 @Suite struct LogReadingTests {

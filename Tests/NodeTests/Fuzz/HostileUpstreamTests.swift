@@ -1,7 +1,8 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Whatever a source sends, the log can store it, or the connection ends with a reason.

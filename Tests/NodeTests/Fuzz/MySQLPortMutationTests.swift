@@ -4,9 +4,10 @@ import Log
 import NIOCore
 import NIOEmbedded
 import NIOSSL
-import Testing
 import TestSupport
+import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Mutations of recorded sessions in every state of the MySQL port. Nothing traps, closed connections leave nothing in memory, and every answer

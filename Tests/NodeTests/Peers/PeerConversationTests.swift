@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Requests, reports, probes, foundings, and connections that come and go.

@@ -8,6 +8,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// How much memory a connection uses, and which messages wait for others.

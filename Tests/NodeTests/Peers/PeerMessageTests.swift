@@ -6,6 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// What goes over real connections between two nodes.

@@ -10,6 +10,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Mutations of recorded sessions in every state of both ends of a peer connection. Nothing traps, closed connections leave nothing in memory, and no

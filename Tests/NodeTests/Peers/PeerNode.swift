@@ -8,6 +8,7 @@ import Raft
 import Synchronization
 import TestSupport
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// The peer connections of a node, on a free port of the loopback interface. It records everything that they deliver.

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Clients of the peer port that are not nodes of this cluster.

@@ -3,6 +3,7 @@ import Log
 import NIOCore
 import Raft
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// A frame taken apart, so that it can be damaged and put together again.

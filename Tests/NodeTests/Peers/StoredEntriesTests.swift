@@ -3,9 +3,10 @@ import Foundation
 import Log
 import NIOCore
 import Raft
-import Testing
 import TestSupport
+import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Entries that are read from disk to be sent.

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 @Suite struct ServiceManagerTests {

@@ -4,6 +4,7 @@ import Log
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Binlog files in a log of several segments.

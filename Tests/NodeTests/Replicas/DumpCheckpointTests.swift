@@ -4,6 +4,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Dumps that begin at places that earlier dumps have passed.

@@ -7,6 +7,7 @@ import NIOSSL
 import Synchronization
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 @Suite struct ReplicaConnectionTests {

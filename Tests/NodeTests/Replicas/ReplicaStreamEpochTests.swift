@@ -4,6 +4,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// The binlog files that readers see after a change of the upstream.

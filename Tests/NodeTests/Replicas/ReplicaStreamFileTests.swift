@@ -4,6 +4,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Copies of the upstream's files that a reader makes.

@@ -5,6 +5,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Dumps from positions at which no stored event begins, and from the end of the log.

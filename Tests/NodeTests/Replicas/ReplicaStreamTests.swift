@@ -5,6 +5,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// What a reader gets from a real log.

@@ -8,6 +8,7 @@ import Synchronization
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// `--force-new-cluster`.

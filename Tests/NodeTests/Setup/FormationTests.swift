@@ -5,6 +5,7 @@ import Logging
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 @Suite struct FormationTests {

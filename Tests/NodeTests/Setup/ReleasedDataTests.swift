@@ -1,9 +1,10 @@
 import Common
 import Foundation
 import Log
-import Testing
 import TestSupport
+import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// A data directory of release 0.1.0: see the `NOTICE` next to it.

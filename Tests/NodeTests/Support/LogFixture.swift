@@ -3,6 +3,7 @@ import Foundation
 import Log
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// A real log in a temporary directory, whose entries are committed as soon as they are durable.

@@ -3,6 +3,7 @@ import Foundation
 import Log
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 @Suite struct BatchBuilderTests {

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Which events of a source's dump are stored, and the position after them.

@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Which transaction is compared with a server's, and when.

@@ -5,6 +5,7 @@ import NIOPosix
 import Raft
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// What the node finds out about the servers that it may pull from.

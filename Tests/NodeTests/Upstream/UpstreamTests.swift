@@ -9,6 +9,7 @@ import Synchronization
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import kingbus_node
 
 /// Which server the node connects to, and when.

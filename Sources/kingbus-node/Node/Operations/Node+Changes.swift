@@ -4,6 +4,7 @@ import HTTPTypes
 import Log
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Raft
 
 /// Changes that clients send to any node: a follower passes them on to the leader, and the leader commits them.

@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import Log
 import NIOPosix
+import NodeConsensus
 
 extension Node {
     /// A committed entry of this node's log.

@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import NIOCore
 import NodeBase
+import NodeConsensus
 import ServiceLifecycle
 
 /// The change of the primary among the registered servers.

@@ -5,6 +5,7 @@ import Log
 import Logging
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Raft
 import Synchronization
 

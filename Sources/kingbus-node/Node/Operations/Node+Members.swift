@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Raft
 
 /// Changes of the members. Only the leader makes them.

@@ -4,6 +4,7 @@ import Log
 import MySQLClient
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// `GET /metrics`.
 extension Node {

@@ -5,6 +5,7 @@ import Logging
 import MySQLClient
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// The registered MySQL servers.
 extension Node {

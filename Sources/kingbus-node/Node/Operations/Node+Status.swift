@@ -3,6 +3,7 @@ import Common
 import Log
 import NIOCore
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// The state of the cluster and of this node, for the API.

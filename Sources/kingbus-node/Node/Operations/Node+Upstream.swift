@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// Changes of the upstream.
 extension Node {

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import NodeConsensus
 
 /// The change to another upstream whose transactions are compared with the log's first.
 extension Node {

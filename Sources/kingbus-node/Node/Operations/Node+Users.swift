@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NodeBase
+import NodeConsensus
 
 /// Users of the MySQL port.
 extension Node {

@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import NodeBase
+import NodeConsensus
 import Synchronization
 
 /// What all connections of the MySQL port share.

@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeConsensus
 
 /// The commands of a client that has logged in, and SQL.
 extension ReplicaConnection {

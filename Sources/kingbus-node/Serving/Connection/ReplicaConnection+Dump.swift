@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// The commands that begin a dump, and what a client sends during one.
 extension ReplicaConnection {

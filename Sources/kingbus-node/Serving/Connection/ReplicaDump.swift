@@ -4,6 +4,7 @@ import Logging
 import MySQLClient
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// A dump on a connection: it sends what the log has, as fast as the reader takes it, and heartbeats when there is nothing.
 ///

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NodeBase
+import NodeConsensus
 
 /// The part of a dump that reads: its place in the committed log, and what is known there about the upstream's file.
 ///

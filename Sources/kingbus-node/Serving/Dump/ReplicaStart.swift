@@ -1,6 +1,7 @@
 import Common
 import Log
 import NodeBase
+import NodeConsensus
 
 /// Where in the log a dump begins.
 struct ReplicaStart {

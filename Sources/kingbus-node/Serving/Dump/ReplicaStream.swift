@@ -2,6 +2,7 @@ import Common
 import Log
 import NIOCore
 import NodeBase
+import NodeConsensus
 
 /// Reads committed transactions from segment files and writes them as packets, for one replica or other reader.
 ///

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NodeBase
+import NodeConsensus
 
 /// Finds the upstream's binlog files, and positions in them, in the log.
 ///

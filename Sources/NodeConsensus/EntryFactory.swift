@@ -2,11 +2,11 @@ import Common
 import Log
 
 /// Creates entries with their index, term, chain and checksums. It keeps the state after the last appended entry, committed or not.
-struct EntryFactory {
+package struct EntryFactory {
     /// The log's state after the last appended entry.
     private(set) var state: LogState
 
-    init(state: LogState) { self.state = state }
+    package init(state: LogState) { self.state = state }
 
     /// Whether the segment is full and may end here.
     var shouldRoll: Bool { state.openRun == nil && state.segment.byteCount >= state.settings.segmentSize }
@@ -35,7 +35,7 @@ struct EntryFactory {
     mutating func take(_ entry: LogEntry) throws(CodecError) { try state.fold(entry) }
 
     /// Creates a segment entry. `next` is the current state, with changes only in the fields that a segment entry may change.
-    mutating func segment(_ next: LogState, term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {
+    package mutating func segment(_ next: LogState, term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {
         try make(.segment, term: term, commitIndex: commitIndex, payload: .bytes(next.encoded()))
     }
 

@@ -21,7 +21,7 @@ extension Consensus {
     ///   - timeout: in election timeouts. If a request or an answer is lost, the request is repeated within this time.
     ///   - answerTimeout: the part of `timeout` within which a leader must answer, in election timeouts; nil for all of it.
     ///   - completion: called once, on this loop. It gets false if no leader with a quorum has answered in time, or if this node is too far behind.
-    func catchUp(timeout: Int = 10, answerTimeout: Int? = nil, completion: @escaping @Sendable (Bool) -> Void) {
+    package func catchUp(timeout: Int = 10, answerTimeout: Int? = nil, completion: @escaping @Sendable (Bool) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return completion(false) }
         func deadline(_ timeout: Int) -> UInt64 { ticks + UInt64(max(1, timeout) * raft.options.electionTimeoutTicks) }
@@ -36,7 +36,7 @@ extension Consensus {
     ///
     /// If a leader was suspended for a while, it does not know that another member leads now. So it must check this before it does anything that
     /// would disturb the new leader. For example, if it connected to the upstream, the upstream would end the dump of the new leader.
-    func confirmLeadership(term: UInt64, completion: @escaping @Sendable (Bool) -> Void) {
+    package func confirmLeadership(term: UInt64, completion: @escaping @Sendable (Bool) -> Void) {
         catchUp(timeout: 2) { [self] isConfirmed in completion(isConfirmed && raft.role == .leader && raft.term == term) }
     }
 

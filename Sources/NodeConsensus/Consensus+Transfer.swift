@@ -3,7 +3,7 @@ import Raft
 
 extension Consensus {
     /// The outcome of a transfer of leadership.
-    enum TransferOutcome: Hashable, Sendable {
+    package enum TransferOutcome: Hashable, Sendable {
         /// Another member leads.
         case done(leader: MemberID, term: UInt64)
         /// This node still leads, because the other one has not taken over within an election timeout.
@@ -28,7 +28,7 @@ extension Consensus {
     ///   - target: nil for the voter with the most complete log.
     ///   - completion: called once, on this loop.
     /// - Throws: ``ProposalError`` if this node does not lead, or if the target is not another voter.
-    func transferLeadership(
+    package func transferLeadership(
         to target: MemberID?, completion: @escaping @Sendable (TransferOutcome) -> Void
     ) throws(ProposalError) {
         loop.preconditionInEventLoop()

@@ -2,6 +2,6 @@ import Common
 import Raft
 
 /// What `Raft` knows about an entry with a payload of this size.
-func coreEntry(term: UInt64, payloadBytes: UInt64) -> Entry {
+package func coreEntry(term: UInt64, payloadBytes: UInt64) -> Entry {
     Entry(term: term, byteCount: Int(payloadBytes) + EntryHeader.fixedByteCount)
 }

@@ -3,12 +3,12 @@ import Log
 import Raft
 
 /// A message of `Raft` to another member.
-struct OutgoingMessage: Sendable {
+package struct OutgoingMessage: Sendable {
     /// `message.to` is the member.
-    var message: Message
+    package var message: Message
     /// For each entry of an append, the entry if it is still in memory; nil if it must be read from the log's files. Empty for other
     /// messages.
-    var entries: [LogEntry?]
+    package var entries: [LogEntry?]
 
     init(message: Message, entries: [LogEntry?] = []) {
         self.message = message
@@ -20,15 +20,15 @@ struct OutgoingMessage: Sendable {
 ///
 /// The entries of an append have right checksums, their indexes follow `previous`, and the chain connects them. The `byteCount` of an entry
 /// is that of its payload and ``EntryHeader/fixedByteCount``. `Consensus` decodes the configurations.
-struct IncomingMessage: Sendable {
+package struct IncomingMessage: Sendable {
     var message: Message
     /// The entries of an append, in order; empty for other messages.
     var entries: [LogEntry]
 
     /// The bytes of the upstream's events in the entries.
-    var eventBytes: UInt64 { entries.reduce(0) { $0 + ($1.header.kind == .events ? $1.header.payloadLength : 0) } }
+    package var eventBytes: UInt64 { entries.reduce(0) { $0 + ($1.header.kind == .events ? $1.header.payloadLength : 0) } }
 
-    init(message: Message, entries: [LogEntry] = []) {
+    package init(message: Message, entries: [LogEntry] = []) {
         self.message = message
         self.entries = entries
     }

@@ -3,10 +3,10 @@ import Log
 import Raft
 
 /// The id of a data directory in `Raft`.
-func memberID(_ identity: MemberIdentity) -> MemberID { MemberID(name: identity.name, incarnation: identity.incarnation) }
+package func memberID(_ identity: MemberIdentity) -> MemberID { MemberID(name: identity.name, incarnation: identity.incarnation) }
 
 /// The id of a member in `Raft`.
-func memberID(_ member: Member) -> MemberID { MemberID(name: member.name, incarnation: member.incarnation) }
+package func memberID(_ member: Member) -> MemberID { MemberID(name: member.name, incarnation: member.incarnation) }
 
 extension Configuration {
     /// The voters and the learners of a membership.
@@ -26,7 +26,7 @@ extension Raft {
     /// - Parameter seed: see ``init(id:recovered:seed:options:mayVote:)``. Set it only to repeat a run.
     /// - Throws: ``LogError`` if the entries after the commit index cannot be read. They may contain changes of the members that are not committed
     ///   yet.
-    init(
+    package init(
         log: Log, committedState: LogState, lastIndex: UInt64, termRuns: [TermRun], hardState: StoredHardState,
         seed: UInt64 = .random(in: 1 ... .max), options: Options
     ) throws {

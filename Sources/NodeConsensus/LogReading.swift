@@ -3,7 +3,7 @@ import Log
 
 extension SegmentCatalog {
     /// The segment that follows `segment`; nil after the last one.
-    func segment(after segment: Segment) -> Segment? {
+    package func segment(after segment: Segment) -> Segment? {
         // Read the list before `successor`. If both segments are purged between the two steps, the list still has the next one.
         let all = segments()
         // If `segment` was purged, others after it may be purged, too. The first one in the list would then come after a gap.
@@ -14,7 +14,7 @@ extension SegmentCatalog {
     }
 
     /// The transactions that replicas cannot get any more: those before the first segment, and those that the log never had.
-    func purgedSet(_ state: LogState) -> GTIDSet { (segments().first?.startState.executed ?? GTIDSet()).union(state.lost) }
+    package func purgedSet(_ state: LogState) -> GTIDSet { (segments().first?.startState.executed ?? GTIDSet()).union(state.lost) }
 
     /// The header of the first entry of an incomplete transaction.
     ///
@@ -29,7 +29,7 @@ extension SegmentCatalog {
     /// nothing came after it.
     ///
     /// If it was aborted, this reads the headers of its segment. That takes as long as the recovery of a last segment of that size.
-    func incompleteTransaction(_ state: LogState) -> EntryHeader? {
+    package func incompleteTransaction(_ state: LogState) -> EntryHeader? {
         if let run = state.openRun { return firstEntry(of: run) }
         var index = state.abortedRunIndex
         // The state at the beginning of the segment after an abort has the index of the aborted transaction. More segments may follow before the
@@ -46,7 +46,7 @@ extension SegmentCatalog {
     ///
     /// After a restart, the state may lack the last purges. But files are removed only after a purge is committed. So the first file that is left
     /// shows the purge, too.
-    func purgeFloor(_ state: LogState) -> UInt64 { max(state.purgeFloor, segments().first?.firstIndex ?? 0) }
+    package func purgeFloor(_ state: LogState) -> UInt64 { max(state.purgeFloor, segments().first?.firstIndex ?? 0) }
 
     /// Reads entries in order. The payload is empty if ``LogState/fold(_:payload:)`` does not need it.
     func forEachEntry(
@@ -69,7 +69,7 @@ extension SegmentCatalog {
 
 extension SegmentReader {
     /// Reads the rest of the current entry's payload. Use this only for entries that fit into memory.
-    mutating func restOfPayload() throws -> [UInt8] {
+    package mutating func restOfPayload() throws -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Int(payloadRemaining))
         while payloadRemaining > 0 {
@@ -84,7 +84,7 @@ extension SegmentReader {
 extension LogState {
     /// The last entry that readers may get. Readers get nothing of an incomplete transaction. They get nothing of an aborted one, either, until its
     /// segment is marked.
-    var visibleIndex: UInt64 {
+    package var visibleIndex: UInt64 {
         if let openRun { return openRun.index - 1 }
         return abortedRunIndex == 0 ? index : abortedRunIndex - 1
     }
@@ -92,7 +92,7 @@ extension LogState {
 
 extension Segment {
     /// Nil if the segment ends before the entry. Blocks while it reads.
-    func header(of index: UInt64) throws(LogError) -> EntryHeader? {
+    package func header(of index: UInt64) throws(LogError) -> EntryHeader? {
         var reader = SegmentReader(segment: self)
         while let header = try reader.nextEntry(through: index) { if header.index == index { return header } }
         return nil

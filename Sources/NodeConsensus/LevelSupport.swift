@@ -2,19 +2,19 @@ import Common
 import Raft
 
 /// The feature levels that the members of a cluster support, as far as a leader knows.
-struct LevelSupport: Sendable {
+package struct LevelSupport: Sendable {
     /// The leader's term. Reports from an older term do not count, because a member may have changed its release since.
     let term: UInt64
     private var levels: [MemberID: FeatureLevel]
 
     /// - Parameter leader: the member that runs this build.
-    init(term: UInt64, leader: MemberID) {
+    package init(term: UInt64, leader: MemberID) {
         self.term = term
         levels = [leader: .supported]
     }
 
     /// Adds the level that a member has reported in `term`.
-    mutating func note(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {
+    package mutating func note(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {
         if term == self.term { levels[member] = level }
     }
 

@@ -3,19 +3,20 @@ import Log
 import NodeBase
 
 /// A contiguous run of the upstream's bytes that becomes one entry.
-struct Batch: Sendable {
+package struct Batch: Sendable {
     var chunk: Chunk
     /// Name of the upstream's file that holds the first event, and the event's offset in it.
     var file: [UInt8]
     var position: UInt64
-    var payload: EntryPayload
+    package var payload: EntryPayload
     /// The FORMAT_DESCRIPTION in this batch, if the events before it cannot be in the same segment. The log then begins a new segment with it.
     var newFormat: [UInt8]?
     /// Whether the format begins an epoch: from here on, the events come from other binlog files than those in the log, even if the names are the
     /// same.
-    var beginsEpoch: Bool
+    package var beginsEpoch: Bool
 
-    init(chunk: Chunk, file: [UInt8], position: UInt64, payload: EntryPayload, newFormat: [UInt8]? = nil, beginsEpoch: Bool = false) {
+    package init(chunk: Chunk, file: [UInt8], position: UInt64, payload: EntryPayload, newFormat: [UInt8]? = nil, beginsEpoch: Bool = false)
+    {
         self.chunk = chunk
         self.file = file
         self.position = position
@@ -24,7 +25,7 @@ struct Batch: Sendable {
         self.beginsEpoch = beginsEpoch
     }
 
-    var byteCount: Int { Int(payload.byteCount) }
+    package var byteCount: Int { Int(payload.byteCount) }
     /// Where the last event ends in the upstream's file.
-    var end: UpstreamPosition { UpstreamPosition(file: file, offset: position + UInt64(byteCount)) }
+    package var end: UpstreamPosition { UpstreamPosition(file: file, offset: position + UInt64(byteCount)) }
 }

@@ -5,7 +5,7 @@ import Raft
 extension Consensus {
     /// Sets whether this node may vote and start elections. A node that has lost a part of its log must not lead, because it could not send this part
     /// to other members.
-    func setMayVote(_ mayVote: Bool) {
+    package func setMayVote(_ mayVote: Bool) {
         loop.preconditionInEventLoop()
         guard raft.mayVote != mayVote else { return }
         raft.mayVote = mayVote

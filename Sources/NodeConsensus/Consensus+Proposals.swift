@@ -7,7 +7,7 @@ import Raft
 
 extension Consensus {
     /// Proposes a batch of the upstream's events; `completion` is called once, on this loop.
-    func propose(_ batch: Batch, term: UInt64, contact: UpstreamContact, completion: @escaping @Sendable (Outcome) -> Void) {
+    package func propose(_ batch: Batch, term: UInt64, contact: UpstreamContact, completion: @escaping @Sendable (Outcome) -> Void) {
         loop.preconditionInEventLoop()
         let epoch = factory.state.epoch
         // Events of an older epoch must not follow events of a newer one. A new epoch begins with a FORMAT_DESCRIPTION event.
@@ -33,7 +33,7 @@ extension Consensus {
     /// cannot change the feature level.
     ///
     /// - Throws: what `change` throws; ``ClusterSettings/LevelError`` if it sets something that some members cannot read.
-    func changeSettings(
+    package func changeSettings(
         _ change: (inout ClusterSettings) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void
     ) throws {
         loop.preconditionInEventLoop()
@@ -56,7 +56,7 @@ extension Consensus {
     ///
     /// - Parameter change: also gets the GTID set of all transactions that are in the log at that time.
     /// - Throws: as ``changeSettings(_:completion:)`` does.
-    func changeUpstream(
+    package func changeUpstream(
         _ change: (inout ClusterSettings, GTIDSet) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void
     ) throws {
         try changeSettings(
@@ -77,7 +77,7 @@ extension Consensus {
 
     /// Raises the cluster's feature level to the highest that all members support, if this node leads in the term of `support`. If the log has this
     /// level already, committed or not, nothing is proposed.
-    func raiseFeatureLevel(_ support: LevelSupport) {
+    package func raiseFeatureLevel(_ support: LevelSupport) {
         loop.preconditionInEventLoop()
         let members = factory.state.membership
         guard !isStopped, raft.role == .leader, !raft.isTransferring, raft.term == support.term,
@@ -103,7 +103,7 @@ extension Consensus {
     ///   - floor: the index of a segment entry that this node has applied. Any other index is rejected. If there are no entries before it, nothing is
     ///     proposed.
     ///   - completion: called once, on this loop.
-    func purge(below floor: UInt64, completion: @escaping @Sendable (Outcome) -> Void) {
+    package func purge(below floor: UInt64, completion: @escaping @Sendable (Outcome) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader else { return completion(.rejected) }
         guard floor > committed.snapshot.state.purgeFloor, floor > raft.log.firstIndex else { return completion(.committed) }
@@ -123,7 +123,7 @@ extension Consensus {
     ///
     /// - Parameter completion: called once, on this loop.
     /// - Throws: ``SkipError/inTransaction`` if the log ends inside a transaction. No segment can begin there.
-    func skip(_ gtids: GTIDSet, completion: @escaping @Sendable (Outcome) -> Void) throws(SkipError) {
+    package func skip(_ gtids: GTIDSet, completion: @escaping @Sendable (Outcome) -> Void) throws(SkipError) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader, !raft.isTransferring else { return completion(.rejected) }
         guard factory.state.openRun == nil else { throw .inTransaction }
@@ -137,11 +137,11 @@ extension Consensus {
         pump()
     }
 
-    enum SkipError: Error { case inTransaction }
+    package enum SkipError: Error { case inTransaction }
 
     /// A promise for the outcome of a change that a client waits for. Without a majority, the change may never be decided. So the outcome becomes
     /// `unknown` after some time.
-    func makeOutcomePromise() -> EventLoopPromise<Outcome> {
+    package func makeOutcomePromise() -> EventLoopPromise<Outcome> {
         let promise = loop.makePromise(of: Outcome.self)
         let timeout = loop.scheduleTask(in: Self.changeTimeout) { promise.succeed(.unknown) }
         promise.futureResult.whenComplete { _ in timeout.cancel() }
@@ -151,7 +151,7 @@ extension Consensus {
     private static let changeTimeout = TimeAmount.seconds(8)
 
     /// Notes that the dump connection of `term` has ended. If the log has only a part of its last transaction, the transaction is aborted.
-    func ingestEnded(term: UInt64) {
+    package func ingestEnded(term: UInt64) {
         loop.preconditionInEventLoop()
         guard ingestTerm == term else { return }
         ingestTerm = nil
@@ -159,7 +159,7 @@ extension Consensus {
     }
 
     /// Transfers leadership to the voter with the most complete log, if this node leads and there is another voter.
-    func handOver() {
+    package func handOver() {
         loop.preconditionInEventLoop()
         try? raft.transferLeadership()
         pump()
@@ -247,7 +247,7 @@ extension Consensus {
     ///   - change: gets the last membership in the log, committed or not, and may throw an error to refuse the change.
     ///   - completion: called once. The outcome is `committed` after the first step, because nothing can undo the change from then on.
     /// - Throws: what `change` throws; ``ProposalError`` if another change is still in progress, or if no member would vote.
-    func changeMembership(_ change: (inout Membership) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void) throws {
+    package func changeMembership(_ change: (inout Membership) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void) throws {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader else { return completion(.rejected) }
         let current = factory.state.membership
@@ -291,14 +291,14 @@ extension Consensus {
     }
 
     /// Whether another member keeps up with the log. This is false if this node does not lead.
-    func hasCaughtUp(_ member: Common.Member) -> Bool {
+    package func hasCaughtUp(_ member: Common.Member) -> Bool {
         loop.preconditionInEventLoop()
         return raft.hasCaughtUp(memberID(member))
     }
 }
 
 extension Membership {
-    mutating func setRole(_ role: Member.Role, of member: Member) {
+    package mutating func setRole(_ role: Member.Role, of member: Member) {
         for index in members.indices where members[index].isSame(as: member) { members[index].role = role }
     }
 }

@@ -8,7 +8,7 @@ extension Consensus {
     /// Encrypts all passwords in the log with the first secret of the secret file, if this node leads.
     ///
     /// - Parameter members: those that have this secret. If there are others now, nothing is changed.
-    func sealAgain(with sealer: Sealer, for members: Membership) {
+    package func sealAgain(with sealer: Sealer, for members: Membership) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.membership == members else { return }
         var settings = factory.state.settings

@@ -6,7 +6,7 @@ import Raft
 
 extension Consensus {
     /// Handles a message from another member.
-    func receive(_ incoming: IncomingMessage) {
+    package func receive(_ incoming: IncomingMessage) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
         var message = incoming.message
@@ -40,13 +40,13 @@ extension Consensus {
     }
 
     /// Notes that a part of a message has arrived from `member`. So the member is alive, even if the rest takes longer than an election timeout.
-    func receivedBytes(from member: MemberID) {
+    package func receivedBytes(from member: MemberID) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
         raft.receivedBytes(from: member)
     }
 
-    func connectionClosed(with member: MemberID) {
+    package func connectionClosed(with member: MemberID) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
         raft.connectionClosed(with: member)

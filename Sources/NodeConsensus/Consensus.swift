@@ -10,9 +10,9 @@ import Synchronization
 ///
 /// Everything happens on one event loop. It does not wait for writes: a thread of the log writes to the disk, and reports what is durable. The
 /// completion of a proposal is called when the entry is durable on a quorum, and applied on this node.
-final class Consensus: @unchecked Sendable {  // Mutable state is touched on `loop` only, which every entry point asserts or hops to.
+package final class Consensus: @unchecked Sendable {  // Mutable state is touched on `loop` only, which every entry point asserts or hops to.
     /// The outcome of a proposal.
-    enum Outcome: Sendable {
+    package enum Outcome: Sendable {
         case committed
         /// The proposal is not in the log and never will be. For example, this node does not lead in the term of the proposal.
         case rejected
@@ -24,9 +24,9 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
         case unknown
     }
 
-    let loop: any EventLoop
-    let committed: CommittedLog
-    let log: Log
+    package let loop: any EventLoop
+    package let committed: CommittedLog
+    package let log: Log
     let logger: Logger
     /// Seconds since 1970, for the times that are stored in the log. No decision is based on it here.
     let clock: @Sendable () -> UInt64
@@ -47,23 +47,23 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
     var ingestTerm: UInt64?
     /// Whether all further batches of the current upstream connection are rejected. Otherwise, the log could get a gap, or events of a former
     /// upstream.
-    var isIngestBroken = false
+    package var isIngestBroken = false
     private var isPumping = false
     /// Whether this node has stopped. It then writes nothing more to the log.
     private(set) var isStopped = false
 
     /// Sends messages to other members. Called on the loop.
-    var onMessages: (([OutgoingMessage]) -> Void)?
+    package var onMessages: (([OutgoingMessage]) -> Void)?
     /// Called on the loop when ingest may start in a term, or must stop (nil).
-    var onIngestTermChange: ((UInt64?) -> Void)?
+    package var onIngestTermChange: ((UInt64?) -> Void)?
     /// Called on the loop when the settings in the log change.
-    var onSettingsChange: ((ClusterSettings) -> Void)?
+    package var onSettingsChange: ((ClusterSettings) -> Void)?
     /// Called on the loop with all members that this node must be connected to, when they may have changed.
-    var onMembershipChange: ((Membership) -> Void)?
+    package var onMembershipChange: ((Membership) -> Void)?
     /// Called when the node must not continue, because its disk has returned wrong data, or its log contradicts itself or the log of the leader.
-    var onFatal: (@Sendable (String) -> Void)?
+    package var onFatal: (@Sendable (String) -> Void)?
 
-    init(
+    package init(
         loop: any EventLoop, log: Log, state: LogState, committedState: LogState, raft: Raft, committed: CommittedLog,
         logger: Logger, clock: @escaping @Sendable () -> UInt64 = { UnixTime.now.seconds }
     ) {
@@ -80,30 +80,30 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
     }
 
     /// This node's role in the cluster. Any thread may read it.
-    var currentRole: Role { role.withLock { $0 } }
+    package var currentRole: Role { role.withLock { $0 } }
 
     /// Whether this node leads or knows a leader. Any thread may read it.
-    var hasLeader: Bool { currentRole.leader != nil }
+    package var hasLeader: Bool { currentRole.leader != nil }
 
     /// This node's id as a member. Read it on the loop.
-    var id: MemberID { raft.id }
+    package var id: MemberID { raft.id }
 
     /// The current term. Read it on the loop.
-    var term: UInt64 { raft.term }
+    package var term: UInt64 { raft.term }
 
     /// The leader of the current term; nil if none is known. Read it on the loop.
-    var leader: MemberID? { raft.leader }
+    package var leader: MemberID? { raft.leader }
 
     /// Whether this leader is transferring leadership. Read it on the loop.
-    var isTransferring: Bool { raft.isTransferring }
+    package var isTransferring: Bool { raft.isTransferring }
 
     /// The state after the last entry of the log, committed or not. Read it on the loop.
-    var latestState: LogState { factory.state }
+    package var latestState: LogState { factory.state }
 
     // MARK: - Life
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
-    func start(tick interval: TimeAmount) {
+    package func start(tick interval: TimeAmount) {
         loop.preconditionInEventLoop()
         ticker = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [weak self] _ in self?.tick() }
         tellMembers()
@@ -114,7 +114,7 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
         for _ in 0..<2 * raft.options.electionTimeoutTicks where raft.role == .follower { tick() }
     }
 
-    func stop() {
+    package func stop() {
         loop.preconditionInEventLoop()
         ticker?.cancel()
         ticker = nil
@@ -196,7 +196,7 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
     }
 
     /// Called on the log's thread when the oldest `count` writes are durable.
-    func persisted(count: Int) {
+    package func persisted(count: Int) {
         loop.execute { [self] in
             guard count > 0 else { return }
             let last = writesInFlight[offset: count - 1]
@@ -246,7 +246,7 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
     }
 
     /// The name of a member of the latest configuration.
-    func name(of id: MemberID) -> String? { factory.state.membership.members.first { memberID($0) == id }?.name }
+    package func name(of id: MemberID) -> String? { factory.state.membership.members.first { memberID($0) == id }?.name }
 
     /// Runs a step that must not fail. If an entry that this node has created does not fit the state, this is a bug, and the node must not store the
     /// entry.
@@ -262,14 +262,14 @@ final class Consensus: @unchecked Sendable {  // Mutable state is touched on `lo
 }
 
 /// The origin of a dump's events.
-struct UpstreamContact: Sendable {
+package struct UpstreamContact: Sendable {
     /// The epoch that the events belong to: the current epoch of the log, or ``LogState/nextEpoch`` after a change of the upstream. The dump's first
     /// FORMAT_DESCRIPTION begins the new epoch.
-    var epoch: UInt64
+    package var epoch: UInt64
     /// The transactions after which the first dump from the first upstream began.
     var start: GTIDSet
 
-    init(epoch: UInt64 = 1, start: GTIDSet = GTIDSet()) {
+    package init(epoch: UInt64 = 1, start: GTIDSet = GTIDSet()) {
         self.epoch = epoch
         self.start = start
     }

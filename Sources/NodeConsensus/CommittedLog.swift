@@ -3,18 +3,18 @@ import NIOCore
 import Synchronization
 
 /// The committed state, for readers on other threads. It is a snapshot that a lock protects. Readers can be woken when there are new entries.
-final class CommittedLog: Sendable {
-    struct Snapshot: Sendable {
+package final class CommittedLog: Sendable {
+    package struct Snapshot: Sendable {
         /// The log's state after the last entry that this node has applied.
-        var state: LogState
+        package var state: LogState
         /// The last entry that readers may get. Every transaction up to this entry is complete, or it was aborted and is marked as aborted.
-        var visibleIndex: UInt64
+        package var visibleIndex: UInt64
         /// The transactions that replicas cannot get any more.
-        var purged: GTIDSet
+        package var purged: GTIDSet
         /// The beginning of the last transaction, if the transaction is incomplete: its end has not arrived yet, or it was aborted.
-        var incomplete: Beginning?
+        package var incomplete: Beginning?
 
-        init(state: LogState, visibleIndex: UInt64, purged: GTIDSet, incomplete: Beginning? = nil) {
+        package init(state: LogState, visibleIndex: UInt64, purged: GTIDSet, incomplete: Beginning? = nil) {
             self.state = state
             self.visibleIndex = visibleIndex
             self.purged = purged
@@ -22,12 +22,12 @@ final class CommittedLog: Sendable {
         }
 
         /// A position in the upstream's binary log, with the upstream's own file name.
-        struct Beginning: Sendable {
-            var epoch: UInt64
-            var file: [UInt8]
-            var position: UInt64
+        package struct Beginning: Sendable {
+            package var epoch: UInt64
+            package var file: [UInt8]
+            package var position: UInt64
 
-            init(_ header: EntryHeader) { (epoch, file, position) = (header.epoch, header.file, header.position) }
+            package init(_ header: EntryHeader) { (epoch, file, position) = (header.epoch, header.file, header.position) }
         }
 
         /// Updates `incomplete` after an entry was added to the state.
@@ -38,7 +38,7 @@ final class CommittedLog: Sendable {
     }
 
     /// Called on any thread after the visible index has increased. It must only schedule work on its own event loop, and not do the work itself.
-    typealias Wake = @Sendable () -> Void
+    package typealias Wake = @Sendable () -> Void
 
     private struct Shared {
         var snapshot: Snapshot
@@ -48,18 +48,18 @@ final class CommittedLog: Sendable {
     private let shared: Mutex<Shared>
     private let visible: Atomic<UInt64>
 
-    init(_ snapshot: Snapshot) {
+    package init(_ snapshot: Snapshot) {
         visible = Atomic(snapshot.visibleIndex)
         shared = Mutex(Shared(snapshot: snapshot))
     }
 
     /// The last entry that readers may get. This takes no lock, so readers can check it for each entry.
-    var visibleIndex: UInt64 { visible.load(ordering: .acquiring) }
+    package var visibleIndex: UInt64 { visible.load(ordering: .acquiring) }
 
-    var snapshot: Snapshot { shared.withLock { $0.snapshot } }
+    package var snapshot: Snapshot { shared.withLock { $0.snapshot } }
 
     /// Whether every transaction of `gtids` is committed here.
-    func contains(_ gtids: GTIDSet) -> Bool { shared.withLock { gtids.isSubset(of: $0.snapshot.state.executed) } }
+    package func contains(_ gtids: GTIDSet) -> Bool { shared.withLock { gtids.isSubset(of: $0.snapshot.state.executed) } }
 
     /// Changes the snapshot in place. If the visible index has increased, all readers are woken once.
     func update(_ body: (inout Snapshot) throws -> Void) rethrows {
@@ -78,11 +78,11 @@ final class CommittedLog: Sendable {
     /// The number of readers that are woken when there are new entries.
     var readerCount: Int { shared.withLock { $0.wakes.count } }
 
-    func subscribe(_ reader: AnyObject, wake: @escaping Wake) {
+    package func subscribe(_ reader: AnyObject, wake: @escaping Wake) {
         shared.withLock { $0.wakes[ObjectIdentifier(reader)] = wake }
     }
 
-    func unsubscribe(_ reader: AnyObject) {
+    package func unsubscribe(_ reader: AnyObject) {
         shared.withLock { _ = $0.wakes.removeValue(forKey: ObjectIdentifier(reader)) }
     }
 }
