@@ -72,11 +72,22 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .target(
+            name: "NodePeers",
+            dependencies: [
+                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "Raft",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: settings
+        ),
         .executableTarget(
             name: "kingbus-node",
             dependencies: [
-                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "Raft", "ToolArguments",
-                argumentParser,
+                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodePeers", "Raft",
+                "ToolArguments", argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -138,7 +149,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus",
+                "NodeBase", "NodeConsensus", "NodePeers",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -159,7 +170,7 @@ let package = Package(
             name: "SimulationTests",
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
-                "NodeBase", "NodeConsensus",
+                "NodeBase", "NodeConsensus", "NodePeers",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -5,8 +5,8 @@ import NIOCore
 import NIOEmbedded
 
 @testable import NodeConsensus
+@testable import NodePeers
 @testable import Raft
-@testable import kingbus_node
 
 /// A node's process from its start to its death, and its state at the last check.
 final class Life: @unchecked Sendable {  // The simulation has one thread.

@@ -3,6 +3,7 @@ import Log
 import Raft
 import TestSupport
 
+@testable import NodePeers
 @testable import kingbus_node
 
 /// A machine with a disk. Its node may run or not.

@@ -2,8 +2,8 @@ import Log
 import TestSupport
 
 @testable import NodeConsensus
+@testable import NodePeers
 @testable import Raft
-@testable import kingbus_node
 
 /// Data directories that are replaced with an older copy. Other nodes notice it with `PeerMemory`.
 extension Simulation {

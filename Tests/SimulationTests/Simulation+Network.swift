@@ -3,7 +3,7 @@ import Log
 import Raft
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 extension Simulation {
     func send(_ messages: [OutgoingMessage], from life: Life) {

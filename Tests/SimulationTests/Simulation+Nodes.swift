@@ -7,6 +7,7 @@ import Raft
 import TestSupport
 
 @testable import NodeConsensus
+@testable import NodePeers
 @testable import kingbus_node
 
 /// How a process ends.

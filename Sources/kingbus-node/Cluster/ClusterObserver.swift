@@ -4,6 +4,7 @@ import Log
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodePeers
 import Synchronization
 
 /// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import NIOCore
 import NodeConsensus
+import NodePeers
 import Raft
 
 /// The cluster as one node sees it, from its own state and the other members' reports.

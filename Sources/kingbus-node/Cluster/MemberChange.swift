@@ -1,6 +1,7 @@
 import Common
 import HTTPTypes
 import NodeConsensus
+import NodePeers
 
 /// The rules for changes of the membership, as pure functions.
 enum MemberChange {

@@ -4,6 +4,7 @@ import Log
 import Logging
 import NIOCore
 import NodeConsensus
+import NodePeers
 import Raft
 import Synchronization
 

@@ -1,5 +1,6 @@
 import Common
 import Log
+import NodePeers
 
 extension Peers.Local {
     /// This node's identity, as other nodes get it. A nil cluster means that its log is empty.

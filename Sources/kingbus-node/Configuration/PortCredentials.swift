@@ -1,6 +1,7 @@
 import Common
 import NIOSSL
 import NodeBase
+import NodePeers
 
 /// The tokens and certificates of the ports, read from the files that the options name.
 struct PortCredentials {

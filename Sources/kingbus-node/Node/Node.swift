@@ -7,6 +7,7 @@ import NIOPosix
 import NIOSSL
 import NodeBase
 import NodeConsensus
+import NodePeers
 import Raft
 import ServiceLifecycle
 import Synchronization

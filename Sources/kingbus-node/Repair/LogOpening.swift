@@ -3,6 +3,7 @@ import Log
 import Logging
 import NIOPosix
 import NodeBase
+import NodePeers
 
 /// Opens a node's log. If the file of a closed segment is missing or damaged, it is first replaced by another member's copy. Until then, the node
 /// does not take part in the cluster. It only sends its intact files to members that lack them.

@@ -4,6 +4,7 @@ import Logging
 import NIOPosix
 import NodeBase
 import NodeConsensus
+import NodePeers
 import Synchronization
 
 /// Finds and replaces damaged files of the log. It reads all closed segments in the background, and checks files in which a reader has found an

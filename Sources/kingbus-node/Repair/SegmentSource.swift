@@ -2,6 +2,7 @@ import Common
 import Log
 import Logging
 import NIOPosix
+import NodePeers
 
 /// Copies the file of a damaged segment from any member that has an intact one. The member does not have to be the leader.
 struct SegmentSource: Sendable {

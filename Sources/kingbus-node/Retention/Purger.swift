@@ -7,6 +7,7 @@ import NIOCore
 import NIOPosix
 import NodeBase
 import NodeConsensus
+import NodePeers
 import Raft
 
 /// Purges the beginning of the log, as the retention settings or a request demand. Only the leader decides what is purged.

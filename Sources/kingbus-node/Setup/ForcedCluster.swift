@@ -4,6 +4,7 @@ import Logging
 import NIOPosix
 import NodeBase
 import NodeConsensus
+import NodePeers
 
 /// Carries out `--force-new-cluster`: after the loss of most members, this node continues as the only member of a new cluster.
 ///

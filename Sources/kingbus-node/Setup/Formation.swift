@@ -3,6 +3,7 @@ import Common
 import Log
 import Logging
 import NodeBase
+import NodePeers
 
 /// Creates or finds the cluster of a node that has an empty data directory.
 ///

@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import NodeBase
 import NodeConsensus
+import NodePeers
 import ToolArguments
 
 /// Everything that a node needs to run: a log that belongs to a cluster, and connections to the other members.

@@ -4,6 +4,7 @@ import Hummingbird
 import Testing
 
 @testable import NodeConsensus
+@testable import NodePeers
 @testable import kingbus_node
 
 @Suite struct MemberChangeTests {

@@ -3,7 +3,7 @@ import Log
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// How fast the leader sends entries to a member that is behind.
 @Suite struct CatchUpPaceTests {

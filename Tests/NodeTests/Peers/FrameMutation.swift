@@ -1,7 +1,7 @@
 import Common
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Damages a row of frames as a broken or hostile peer would.
 enum FrameMutation {

@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Which connections the peer port accepts.
 @Suite struct PeerAdmissionTests {

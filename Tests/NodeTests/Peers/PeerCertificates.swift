@@ -1,6 +1,6 @@
 import Foundation
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Certificates of two authorities, valid for a hundred years; they protect nothing.
 enum PeerCertificates {

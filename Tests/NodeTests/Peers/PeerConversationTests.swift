@@ -9,7 +9,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Requests, reports, probes, foundings, and connections that come and go.
 @Suite struct PeerConversationTests {

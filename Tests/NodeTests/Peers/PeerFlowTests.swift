@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// How much memory a connection uses, and which messages wait for others.
 @Suite struct PeerFlowTests {

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Whether a node's data directory is recognised as an older copy of itself.
 @Suite struct PeerMemoryTests {

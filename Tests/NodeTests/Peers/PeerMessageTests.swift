@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// What goes over real connections between two nodes.
 @Suite struct PeerMessageTests {

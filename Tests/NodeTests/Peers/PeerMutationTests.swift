@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Mutations of recorded sessions in every state of both ends of a peer connection. Nothing traps, closed connections leave nothing in memory, and no
 /// incomplete message is delivered.

@@ -9,7 +9,7 @@ import Synchronization
 import TestSupport
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// The peer connections of a node, on a free port of the loopback interface. It records everything that they deliver.
 final class PeerNode: Sendable {

@@ -5,7 +5,7 @@ import Logging
 import NIOCore
 import NIOEmbedded
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// A node whose connections are the real handlers, without sockets, on a clock that tests move.
 final class PeerPort {

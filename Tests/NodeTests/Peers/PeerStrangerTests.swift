@@ -9,7 +9,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Clients of the peer port that are not nodes of this cluster.
 @Suite struct PeerStrangerTests {

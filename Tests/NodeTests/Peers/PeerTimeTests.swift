@@ -3,7 +3,7 @@ import NIOEmbedded
 import Raft
 import Testing
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// How long the peer port waits for clients, and how many it accepts. The tests control the clock.
 @Suite struct PeerTimeTests {

@@ -4,7 +4,7 @@ import NIOCore
 import Raft
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// A frame taken apart, so that it can be damaged and put together again.
 struct RecordedFrame {

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodePeers
 
 /// Entries that are read from disk to be sent.
 @Suite struct StoredEntriesTests {

@@ -3,6 +3,7 @@ import Log
 import TestSupport
 import Testing
 
+@testable import NodePeers
 @testable import kingbus_node
 
 @Suite struct RepairAlertTests {

@@ -5,7 +5,7 @@ import Logging
 import NIOCore
 import Raft
 
-@testable import kingbus_node
+@testable import NodePeers
 
 /// A member with a log of four files that others can fetch, and a copy of its directory that tests can damage.
 final class RepairFixture {

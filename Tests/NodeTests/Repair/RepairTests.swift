@@ -5,6 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import NodePeers
 @testable import kingbus_node
 
 /// How a running node finds damage in its log, and repairs it.

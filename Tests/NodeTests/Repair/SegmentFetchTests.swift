@@ -4,6 +4,7 @@ import Log
 import NIOCore
 import Testing
 
+@testable import NodePeers
 @testable import kingbus_node
 
 /// How a member gets a closed segment's file from another one.

@@ -9,6 +9,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
+@testable import NodePeers
 @testable import kingbus_node
 
 /// `--force-new-cluster`.

@@ -5,6 +5,7 @@ import NIOSSL
 import Testing
 
 @testable import NodeBase
+@testable import NodePeers
 @testable import kingbus_node
 
 /// Errors of connections and ports, in words for the user.

@@ -5,6 +5,7 @@ import Log
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodePeers
 import Raft
 
 /// Changes that clients send to any node: a follower passes them on to the leader, and the leader commits them.

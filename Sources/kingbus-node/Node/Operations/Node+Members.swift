@@ -4,6 +4,7 @@ import HTTPTypes
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodePeers
 import Raft
 
 /// Changes of the members. Only the leader makes them.

@@ -13,7 +13,7 @@ extension Peers {
     }
 
     /// Notes the state of a member's data directory, which it reports every second.
-    func remember(_ member: MemberID, ballot: UInt64, keptIndex: UInt64) {
+    package func remember(_ member: MemberID, ballot: UInt64, keptIndex: UInt64) {
         onLoop {
             // Ignore reports of a member that was not let in.
             self.memories[member]?.merge(ballot: ballot, keptIndex: keptIndex)

@@ -6,13 +6,13 @@ import NodeBase
 ///
 /// Both sides present a certificate, and check that the CA has signed the other one. Host names are not checked. So every certificate of
 /// this CA is accepted as a member's, and the CA must not sign any others.
-struct PeerTLS: Sendable {
+package struct PeerTLS: Sendable {
     let client: NIOSSLContext
     let server: NIOSSLContext
 
     /// - Parameters: paths of PEM files: the node's certificate with its chain, its key, and the CA's certificates.
     /// - Throws: `SetupError` with the option to correct.
-    init(certificate: String, key: String, authority: String) throws {
+    package init(certificate: String, key: String, authority: String) throws {
         let chain: [NIOSSLCertificateSource]
         let privateKey: NIOSSLPrivateKey
         let roots: [NIOSSLCertificate]

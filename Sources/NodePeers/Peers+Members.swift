@@ -10,7 +10,7 @@ import Raft
 /// The members to which this node connects.
 extension Peers {
     /// Connects to all other members that have an address, if this node takes part, and closes the connections to former members.
-    func setMembers(_ members: [Common.Member]) {
+    package func setMembers(_ members: [Common.Member]) {
         onLoop {
             guard !self.isClosed else { return }
             self.members = members

@@ -5,7 +5,7 @@ import Raft
 ///
 /// Such reports stay true forever. So if the file is lost or old, this node may accept an older copy of a directory, but it never refuses
 /// an intact one.
-struct PeerMemoryFile: Sendable {
+package struct PeerMemoryFile: Sendable {
     private struct Record: Codable {
         var member: UInt64
         var run: UInt64
@@ -15,7 +15,7 @@ struct PeerMemoryFile: Sendable {
 
     let path: String
 
-    init(path: String) { self.path = path }
+    package init(path: String) { self.path = path }
 
     /// Empty if there is no such file, or it is damaged.
     func read() -> [MemberID: PeerMemory] {

@@ -21,12 +21,12 @@ import Synchronization
 ///
 /// Each node connects to every other member, and sends its messages only on the connections that it has opened. On the others it reads, and
 /// sends answers. Messages that cannot be sent are dropped, because `Raft` repeats them. `PeerFrame` describes the bytes.
-final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` only, or is in a mutex.
+package final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` only, or is in a mutex.
     /// The identity of this node, as other nodes get it.
-    struct Local: Sendable, Hashable {
-        var name: String
+    package struct Local: Sendable, Hashable {
+        package var name: String
         /// The random number of the data directory.
-        var incarnation: UInt64
+        package var incarnation: UInt64
         /// Nil if this node's log is empty.
         var clusterID: SourceID?
         /// The value of `--initial-cluster` as `n1=host:port,…`; empty if there is none.
@@ -39,9 +39,9 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
         var segmentSize: UInt64
         var run: PeerRun
         /// The members of the cluster that this node has left with `--force-new-cluster`, also itself with its former data directory.
-        var formerMembers: Set<PeerIdentity>
+        package var formerMembers: Set<PeerIdentity>
 
-        init(
+        package init(
             name: String, incarnation: UInt64, clusterID: SourceID? = nil, initialCluster: String, peer: String, mysql: String,
             admin: String, segmentSize: UInt64, run: PeerRun = PeerRun(), formerMembers: Set<PeerIdentity> = []
         ) {
@@ -59,30 +59,30 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     }
 
     /// What the owner does when something happens. All of them are called on the peers' event loop.
-    struct Handlers: Sendable {
-        var message: @Sendable (IncomingMessage) -> Void = { _ in }
+    package struct Handlers: Sendable {
+        package var message: @Sendable (IncomingMessage) -> Void = { _ in }
         /// A part of a message has arrived from this member.
-        var bytes: @Sendable (MemberID) -> Void = { _ in }
+        package var bytes: @Sendable (MemberID) -> Void = { _ in }
         /// The member's last inbound connection has ended, or the connection to the member has.
-        var closed: @Sendable (MemberID) -> Void = { _ in }
+        package var closed: @Sendable (MemberID) -> Void = { _ in }
         /// The connection to this member is open and accepted.
         var connected: @Sendable (MemberID) -> Void = { _ in }
         /// Returns the answer to a request, of at most ``PeerFrame/maxRequestBytes``.
-        var request: @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] }
-        var report: @Sendable (MemberID, [UInt8]) -> Void = { _, _ in }
+        package var request: @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] }
+        package var report: @Sendable (MemberID, [UInt8]) -> Void = { _, _ in }
         /// Takes the first entry, which only an empty node gets. The entry must be durable when this returns. The handler must check that
         /// the entry's chain follows from the cluster's id.
-        var found: @Sendable (LogEntry) async throws -> Void = { _ in }
+        package var found: @Sendable (LogEntry) async throws -> Void = { _ in }
         /// Returns the segment that begins with this index, for a member that asks for its file; nil if there is none, or it is damaged.
-        var segment: @Sendable (UInt64) -> Segment? = { _ in nil }
+        package var segment: @Sendable (UInt64) -> Segment? = { _ in nil }
         /// Returns the index below which all entries are purged.
-        var purgeFloor: @Sendable () -> UInt64 = { 0 }
+        package var purgeFloor: @Sendable () -> UInt64 = { 0 }
         /// Another member reports that this node's data directory is an older copy.
-        var outdated: @Sendable (PeerError) -> Void = { _ in }
+        package var outdated: @Sendable (PeerError) -> Void = { _ in }
         /// A member has sent an entry that only a newer release can read.
-        var unreadable: @Sendable (CodecError) -> Void = { _ in }
+        package var unreadable: @Sendable (CodecError) -> Void = { _ in }
 
-        init() {}
+        package init() {}
     }
 
     static let maxConnections = 64
@@ -97,11 +97,11 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     private static let strangerPause = TimeAmount.hours(1)
     private static let maxLoggedStrangers = 100
 
-    let loop: any EventLoop
+    package let loop: any EventLoop
     let listen: HostPort
     private let currentTLS: Reloadable<PeerTLS?>
     /// For new connections, from any thread. Nil if nodes connect without TLS.
-    var tls: PeerTLS? { currentTLS.value }
+    package var tls: PeerTLS? { currentTLS.value }
     let catalog: SegmentCatalog
     let spoolDirectory: String
     let logger: Logger
@@ -142,18 +142,18 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     private var loggedStrangers: [String: NIODeadline] = [:]
 
     /// A member that has not accepted this node.
-    struct Unreached: Sendable {
-        var id: MemberID
-        var address: String
-        var since: NIODeadline
-        var reason: String
+    package struct Unreached: Sendable {
+        package var id: MemberID
+        package var address: String
+        package var since: NIODeadline
+        package var reason: String
     }
 
     /// A member that answers at the address in its hello, and not at the one that the cluster knows.
-    struct Moved: Sendable {
-        var id: MemberID
-        var address: HostPort
-        var since: NIODeadline
+    package struct Moved: Sendable {
+        package var id: MemberID
+        package var address: HostPort
+        package var since: NIODeadline
     }
 
     struct Snapshot {
@@ -170,7 +170,7 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     ///   - tls: nil if nodes connect without TLS, on one machine.
     ///   - spoolDirectory: for entries that are too large for memory while they arrive.
     ///   - group: one of its event loops is used.
-    init(
+    package init(
         listen: HostPort, tls: PeerTLS?, local: Local, catalog: SegmentCatalog, spoolDirectory: String, group: any EventLoopGroup,
         logger: Logger, takesPart: Bool = true, memoryFile: PeerMemoryFile? = nil, silence: TimeAmount = InboundPeer.silence
     ) {
@@ -196,17 +196,17 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     var isMember: Bool { members.contains { memberID($0) == id } }
 
     /// For any thread.
-    var currentLocal: Local { shownLocal.withLock { $0 } }
+    package var currentLocal: Local { shownLocal.withLock { $0 } }
 
     // MARK: - Life
 
     /// Changes the certificate for new connections.
-    func setTLS(_ tls: PeerTLS) { currentTLS.set(tls) }
+    package func setTLS(_ tls: PeerTLS) { currentTLS.set(tls) }
 
-    func setHandlers(_ handlers: Handlers) { onLoop { self.handlers = handlers } }
+    package func setHandlers(_ handlers: Handlers) { onLoop { self.handlers = handlers } }
 
     /// Changes the identity of this node in the next hellos, and the members to which it connects.
-    func setLocal(_ local: Local, members: [Common.Member]) {
+    package func setLocal(_ local: Local, members: [Common.Member]) {
         shownLocal.withLock { $0 = local }
         onLoop {
             self.local = local
@@ -217,7 +217,7 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     /// Opens the peer port, unless it is open.
     ///
     /// - Throws: `SetupError` that names `--peer-listen`.
-    func open() async throws {
+    package func open() async throws {
         if try await loop.submit({ self.serverChannel != nil }).get() { return }
         let bootstrap = ServerBootstrap(group: loop)
             .serverChannelOption(.backlog, value: 64)
@@ -243,7 +243,7 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     }
 
     /// Closes all connections. No handler is called after this returns.
-    func close() async {
+    package func close() async {
         let ends = try? await loop.submit { () -> [EventLoopFuture<Void>] in
             self.isClosed = true
             for dialer in self.dialers.values { dialer.stop() }
@@ -266,7 +266,7 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     // MARK: - Messages
 
     /// Sends messages to the members that they name. What cannot be sent is dropped.
-    func send(_ messages: [OutgoingMessage]) {
+    package func send(_ messages: [OutgoingMessage]) {
         loop.preconditionInEventLoop()
         guard !messages.isEmpty else { return }
         guard waiting.isEmpty else { return waiting += messages }
@@ -291,7 +291,7 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     /// Sends a report to all members that are connected.
     ///
     /// - Parameter report: at most ``PeerFrame/maxRequestBytes``. A longer one is not sent.
-    func broadcast(report: [UInt8]) {
+    package func broadcast(report: [UInt8]) {
         guard report.count <= PeerFrame.maxRequestBytes else {
             return logger.error("a report of \(report.count) bytes is too long for other nodes")
         }
@@ -308,7 +308,7 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     ///
     /// - Parameter body: at most ``PeerFrame/maxRequestBytes``.
     /// - Throws: ``PeerError`` if the member cannot be reached, does not answer in time, or has no answer.
-    func request(_ body: [UInt8], of member: MemberID, timeout: TimeAmount) async throws -> [UInt8] {
+    package func request(_ body: [UInt8], of member: MemberID, timeout: TimeAmount) async throws -> [UInt8] {
         guard body.count <= PeerFrame.maxRequestBytes else {
             throw PeerError(.overload, "a request of \(body.count) bytes is too long for other nodes")
         }
@@ -327,16 +327,16 @@ final class Peers: @unchecked Sendable {  // Mutable state is touched on `loop` 
     // MARK: - What is known
 
     /// The members that have accepted this node.
-    var reachable: [MemberID] { snapshot.withLock { $0.reachable } }
+    package var reachable: [MemberID] { snapshot.withLock { $0.reachable } }
 
     /// Members that are at another address than the cluster knows.
-    var moved: [Moved] { snapshot.withLock { $0.moved } }
+    package var moved: [Moved] { snapshot.withLock { $0.moved } }
 
     /// Members that cannot be reached.
-    var unreached: [Unreached] { snapshot.withLock { $0.unreached } }
+    package var unreached: [Unreached] { snapshot.withLock { $0.unreached } }
 
     /// The last answers of members that refuse this node.
-    var refusals: [(name: String, code: String, message: String)] { snapshot.withLock { $0.refusals } }
+    package var refusals: [(name: String, code: String, message: String)] { snapshot.withLock { $0.refusals } }
 
     /// Call this when a connection to a member was accepted, refused, or has ended.
     func dialersChanged() { publish() }

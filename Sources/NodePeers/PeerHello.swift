@@ -1,41 +1,41 @@
 import Common
 
 /// The identity of a node in a cluster: its name and its data directory.
-struct PeerIdentity: Sendable, Hashable {
+package struct PeerIdentity: Sendable, Hashable {
     var name: String
     var incarnation: UInt64
 
-    init(name: String, incarnation: UInt64) {
+    package init(name: String, incarnation: UInt64) {
         self.name = name
         self.incarnation = incarnation
     }
 }
 
 /// How a node introduces itself to another.
-struct PeerHello: Sendable, Hashable {
+package struct PeerHello: Sendable, Hashable {
     /// The version of the peer protocol. Nodes with different versions refuse each other.
     static let currentVersion: UInt16 = 2
 
     var version: UInt16 = PeerHello.currentVersion
     /// Nil if this node's log is empty.
-    var clusterID: SourceID?
-    var name: String
-    var incarnation: UInt64
+    package var clusterID: SourceID?
+    package var name: String
+    package var incarnation: UInt64
     /// The member that must be at this address; nil for any node.
     var expected: PeerIdentity?
     /// The value of `--initial-cluster` as `n1=host:port,…`; empty if there is none.
-    var initialCluster: String
+    package var initialCluster: String
     /// Addresses as `host:port`, at which others reach this node.
-    var peer: String
-    var mysql: String
-    var admin: String
+    package var peer: String
+    package var mysql: String
+    package var admin: String
     /// The segment size in this node's options.
     var segmentSize: UInt64
     var run = PeerRun()
     /// Whether the connection is used to look at the other node or to get a file of its log, and not for messages.
     var isVisit = false
     /// What the node can read of a cluster's log. Only known from an answer.
-    var supportedLevel = FeatureLevel.one
+    package var supportedLevel = FeatureLevel.one
 
     var identity: PeerIdentity { PeerIdentity(name: name, incarnation: incarnation) }
 }

@@ -10,7 +10,7 @@ extension Peers {
     ///
     /// - Parameter expecting: the node that must be there; nil for any.
     /// - Throws: ``PeerError`` with the reason of a refusal, or if no node answers.
-    func probe(_ address: HostPort, expecting: (name: String, incarnation: UInt64)?) async throws -> PeerHello {
+    package func probe(_ address: HostPort, expecting: (name: String, incarnation: UInt64)?) async throws -> PeerHello {
         let timeout = Self.connectTimeout + OutboundPeer.handshakeTimeout
         let hello = try await visit(address, expecting: expecting, isVisit: true, timeout: timeout) { _ in true }
         // An empty node answers any other empty node.
@@ -26,7 +26,7 @@ extension Peers {
     /// Asks the other members, before this node votes, whether its data directory is an older copy. It does not wait longer than a second.
     ///
     /// - Throws: ``PeerError`` with the code `olderCopy`.
-    func checkIn(with members: [Common.Member]) async throws {
+    package func checkIn(with members: [Common.Member]) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for member in members {
                 guard let address = HostPort(parsing: member.peerAddress) else { continue }

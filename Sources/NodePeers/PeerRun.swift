@@ -2,7 +2,7 @@ import Log
 
 /// One run of a node's process, and the state of its data directory when it began. With this, other nodes recognise an older copy of the
 /// directory.
-struct PeerRun: Sendable, Hashable {
+package struct PeerRun: Sendable, Hashable {
     /// A random number.
     var id: UInt64 = 0
     /// From the hard state; see `StoredHardState.ballot`.
@@ -15,12 +15,12 @@ extension PeerRun {
     private static let ownID = UInt64.random(in: 1 ... .max)
 
     /// The run of this process, with a log that it has opened.
-    init(_ log: Log) {
+    package init(_ log: Log) {
         self.init(id: Self.ownID, ballot: log.recovered.hardState.ballot, lastIndex: log.recovered.lastIndex)
     }
 
     /// The run of this process before it has opened its log. Nothing is compared yet.
-    static let unopened = PeerRun(id: ownID, ballot: .max, lastIndex: .max)
+    package static let unopened = PeerRun(id: ownID, ballot: .max, lastIndex: .max)
 }
 
 /// What another node has reported about its data directory. All of it is durable there, so no later run can have less.

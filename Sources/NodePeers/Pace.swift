@@ -3,17 +3,17 @@ import Synchronization
 /// Limits the bytes per second of several tasks together.
 ///
 ///     try await pace.wait(for: bytes.count)
-final class Pace: Sendable {
+package final class Pace: Sendable {
     private let bytesPerSecond: Int
     /// The time at which all bytes so far would be complete at this pace.
     private let next = Mutex(ContinuousClock.now)
 
-    init(bytesPerSecond: Int) { self.bytesPerSecond = bytesPerSecond }
+    package init(bytesPerSecond: Int) { self.bytesPerSecond = bytesPerSecond }
 
     /// Returns when the next `byteCount` bytes may be processed.
     ///
     /// - Throws: `CancellationError`.
-    func wait(for byteCount: Int) async throws {
+    package func wait(for byteCount: Int) async throws {
         let time = next.withLock { next in
             let time = max(next, .now)
             next = time + .nanoseconds(Int64(Double(byteCount) / Double(bytesPerSecond) * 1e9))

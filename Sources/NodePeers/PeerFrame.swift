@@ -29,7 +29,7 @@ import NIOCore
 /// | 12 segment | listener | bytes of that file (8); those from the offset on follow in data frames |
 ///
 /// Frames of kinds 3, 7 and 9 go between any two frames of an append, so that a heartbeat never waits for an event.
-enum PeerFrame {
+package enum PeerFrame {
     enum Kind: UInt8, Hashable, Sendable, CaseIterable {
         case hello = 1
         case answer = 2
@@ -66,7 +66,7 @@ enum PeerFrame {
     /// The longest body before the other node is let in: a hello, or an answer that contains one.
     static let maxGreetingBytes = 16 << 10
     /// The longest request, response or report.
-    static let maxRequestBytes = 1 << 20
+    package static let maxRequestBytes = 1 << 20
     /// The most entries in one append; the same as `Options.maxAppendEntries`.
     static let maxAppendEntries = 1024
     /// The most payload bytes of several entries in one append. If there are more, the append is returned in parts.

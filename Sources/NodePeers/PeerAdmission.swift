@@ -1,7 +1,7 @@
 import Common
 
 /// Decides whether a node that sends a hello is let in. The decision depends only on the hello and on this node's own state.
-struct PeerAdmission: Hashable, Sendable {
+package struct PeerAdmission: Hashable, Sendable {
     enum Verdict: Hashable, Sendable {
         /// A member that will send messages.
         case member
@@ -80,7 +80,7 @@ struct PeerAdmission: Hashable, Sendable {
     private static func shown(_ ballot: UInt64) -> String { (ballot & 1 == 1 ? "its vote in term " : "term ") + "\(ballot >> 1)" }
 
     /// How the user can replace a data directory that cannot be used any more.
-    static func newBeginning(name: String, address: String) -> String {
+    package static func newBeginning(name: String, address: String) -> String {
         "To bring the node back: move its data directory away and start it, then kingbus-ctl members remove \(name) and "
             + "kingbus-ctl members add \(name) \(address), while the node runs"
     }

@@ -6,7 +6,7 @@ import NIOPosix
 import NIOSSL
 
 /// Gets the rest of a closed segment's file from one member, on its own connection and event loop.
-struct SegmentFetch: Sendable {
+package struct SegmentFetch: Sendable {
     /// How many bytes are written at once.
     private static let writeBytes = 1 << 20
     /// How many writes may wait for the disk before reading from the socket pauses.
@@ -19,7 +19,7 @@ struct SegmentFetch: Sendable {
     /// The longest time to wait for the next bytes.
     var silence: TimeAmount
 
-    init(local: Peers.Local, tls: PeerTLS?, member: Common.Member, silence: TimeAmount = SegmentSender.silence) {
+    package init(local: Peers.Local, tls: PeerTLS?, member: Common.Member, silence: TimeAmount = SegmentSender.silence) {
         self.local = local
         self.tls = tls
         self.member = member
@@ -30,7 +30,7 @@ struct SegmentFetch: Sendable {
     ///
     /// - Throws: ``PeerError`` if the member cannot be reached, refuses, or does not have the file; `LogError` if the file cannot be
     ///   written.
-    func run(into incoming: IncomingSegment) async throws {
+    package func run(into incoming: IncomingSegment) async throws {
         guard incoming.remainingBytes > 0 else { return }
         guard let address = HostPort(parsing: member.peerAddress) else {
             throw PeerError(.unreachable, "\(member.name) has no address")
