@@ -83,11 +83,22 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .target(
+            name: "NodeUpstream",
+            dependencies: [
+                "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "Raft",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOTLS", package: "swift-nio"),
+            ],
+            swiftSettings: settings
+        ),
         .executableTarget(
             name: "kingbus-node",
             dependencies: [
-                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodePeers", "Raft",
-                "ToolArguments", argumentParser,
+                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream",
+                "Raft", "ToolArguments", argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -149,7 +160,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus", "NodePeers",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -170,7 +181,7 @@ let package = Package(
             name: "SimulationTests",
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
-                "NodeBase", "NodeConsensus", "NodePeers",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

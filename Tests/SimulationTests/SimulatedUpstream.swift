@@ -1,5 +1,5 @@
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// The part of a node that reads from the source while the node leads.
 final class SimulatedUpstream {

@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 extension Simulation {
     // MARK: - Clients

@@ -5,6 +5,7 @@ import NIOCore
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeUpstream
 import Synchronization
 
 /// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.

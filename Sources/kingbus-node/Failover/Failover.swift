@@ -7,6 +7,7 @@ import MySQLClient
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeUpstream
 import Raft
 import Synchronization
 

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Whatever a source sends, the log can store it, or the connection ends with a reason.
 @Suite struct HostileUpstreamTests {

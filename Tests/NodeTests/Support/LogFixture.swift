@@ -4,7 +4,7 @@ import Log
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// A real log in a temporary directory, whose entries are committed as soon as they are durable.
 final class LogFixture {

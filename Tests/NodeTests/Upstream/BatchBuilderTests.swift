@@ -4,7 +4,7 @@ import Log
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 @Suite struct BatchBuilderTests {
     private static let mebibyte = BatchBuilder.targetBytes

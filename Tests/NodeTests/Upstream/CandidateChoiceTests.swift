@@ -2,7 +2,7 @@ import Common
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Which candidate the node connects to next, after events at given times.
 @Suite struct CandidateChoiceTests {

@@ -2,7 +2,7 @@ import Common
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// When each candidate is looked at, and which of them have transactions that do not arrive.
 @Suite struct CandidateWatchTests {

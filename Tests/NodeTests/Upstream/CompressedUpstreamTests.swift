@@ -3,7 +3,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// A connection to an upstream that agrees to compress.
 @Suite struct CompressedUpstreamTests {

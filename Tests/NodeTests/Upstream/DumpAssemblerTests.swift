@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Which events of a source's dump are stored, and the position after them.
 @Suite struct DumpAssemblerTests {

@@ -4,7 +4,7 @@ import NIOPosix
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Which transaction is compared with a server's, and when.
 extension UpstreamTests {

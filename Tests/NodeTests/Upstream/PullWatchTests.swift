@@ -1,7 +1,7 @@
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// When a leader that cannot pull transfers leadership.
 @Suite struct PullWatchTests {

@@ -2,7 +2,7 @@ import Common
 import Testing
 
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Which ACKs a semi-synchronous source gets, and when.
 @Suite struct SemiSyncTests {

@@ -5,7 +5,7 @@ import NIOPosix
 import Synchronization
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// The node's connections neither use up a server nor get the node blocked there.
 extension UpstreamTests {

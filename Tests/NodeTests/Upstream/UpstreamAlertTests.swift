@@ -6,7 +6,7 @@ import NIOPosix
 import Synchronization
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// The codes of alerts about the upstream that no other test causes.
 @Suite struct UpstreamAlertTests {

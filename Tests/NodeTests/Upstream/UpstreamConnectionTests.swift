@@ -3,7 +3,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// One connection to a server, without a socket.
 @Suite struct UpstreamConnectionTests {

@@ -6,7 +6,7 @@ import NIOEmbedded
 import NIOSSL
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Why a login to an upstream fails, and which certificate the node presents there.
 @Suite struct UpstreamLoginTests {

@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeUpstream
 
 @Suite struct UpstreamPreparationTests {
     private static let uuid = SourceFile.source.description

@@ -6,7 +6,7 @@ import Raft
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// What the node finds out about the servers that it may pull from.
 extension UpstreamTests {

@@ -3,6 +3,7 @@ import Common
 import NIOCore
 import Testing
 
+@testable import NodeUpstream
 @testable import kingbus_node
 
 /// The upstream in `GET /v1/status`.

@@ -1,6 +1,7 @@
 import Common
 import Testing
 
+@testable import NodeUpstream
 @testable import kingbus_node
 
 /// Which servers the cluster can switch to.

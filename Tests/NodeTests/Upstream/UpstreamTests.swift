@@ -10,7 +10,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeUpstream
 
 /// Which server the node connects to, and when.
 @Suite struct UpstreamTests {

@@ -1,6 +1,7 @@
 import Common
 import MySQLClient
 import NodeBase
+import NodeUpstream
 
 /// Which servers can become the primary, and in which order.
 extension FailoverDecision {

@@ -1,6 +1,7 @@
 import Common
 import MySQLClient
 import NodeBase
+import NodeUpstream
 
 /// The servers beside the primary: former primaries are brought back, and a replica whose rows can differ is held.
 ///

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import NodeUpstream
 
 /// Decides what the leader does next with the registered servers. It is a value without IO or a clock.
 ///

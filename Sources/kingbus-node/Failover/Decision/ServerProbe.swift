@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import NodeUpstream
 
 /// Decides whether load balancers should send clients to a registered server. A node uses its own log and the server's last answer, so this also
 /// works without a leader.

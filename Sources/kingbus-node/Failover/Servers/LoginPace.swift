@@ -1,6 +1,7 @@
 import Common
 import MySQLClient
 import NIOCore
+import NodeUpstream
 
 /// Decides how long a login may take, and when the next one begins, so that Kingbus's own logins never block a server. It is a value without a
 /// clock.

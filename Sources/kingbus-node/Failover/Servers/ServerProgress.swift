@@ -1,6 +1,7 @@
 import Common
 import MySQLClient
 import NIOCore
+import NodeUpstream
 
 /// What a series of answers shows about a server and a single one cannot: whether it catches up, and whether its commits end. It is a value
 /// without a clock.

@@ -3,6 +3,7 @@ import FoundationEssentials
 import Logging
 import MySQLClient
 import NodeBase
+import NodeUpstream
 
 /// Undoes the transactions that only a former primary has: saves them as binlog files, and runs `flashback --rewind` on the server.
 ///

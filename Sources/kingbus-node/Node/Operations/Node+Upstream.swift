@@ -4,6 +4,7 @@ import HTTPTypes
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeUpstream
 
 /// Changes of the upstream.
 extension Node {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NodeConsensus
+import NodeUpstream
 
 /// The change to another upstream whose transactions are compared with the log's first.
 extension Node {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NodeBase
+import NodeUpstream
 
 /// The new servers of the upstream, from a request.
 struct UpstreamReplacement: Sendable {

@@ -10,7 +10,7 @@ import NIOCore
 ///
 /// Kingbus uses the first candidate that it can use, and keeps it until it fails, or until ``takeBack(_:at:)`` returns to an earlier one. It skips a
 /// candidate that it cannot use, and tries that one again after a delay.
-struct CandidateChoice: Sendable {
+package struct CandidateChoice: Sendable {
     enum Action: Hashable, Sendable {
         case connect(Int)
         case wait(until: NIODeadline)
@@ -179,7 +179,7 @@ struct CandidateChoice: Sendable {
     }
 
     /// The first delay, twice as long after each further failure, up to the limit.
-    static func delay(after failures: Int, from first: TimeAmount = firstDelay, upTo limit: TimeAmount) -> TimeAmount {
+    package static func delay(after failures: Int, from first: TimeAmount = firstDelay, upTo limit: TimeAmount) -> TimeAmount {
         // Limit the number of doublings, so that the product cannot overflow.
         min(limit, first * (1 << min(failures - 1, 16)))
     }

@@ -12,7 +12,7 @@ import Synchronization
 /// that they need no such connection.
 ///
 /// The leader's dump comes first: a full server has only one spare connection, and the dump's ACKs free the others.
-final class Standby: @unchecked Sendable {  // It is used on the upstream's loop only.
+package final class Standby: @unchecked Sendable {  // It is used on the upstream's loop only.
     /// Pauses after failures. Servers lock accounts after some wrong passwords in a row.
     private static let firstPause = TimeAmount.seconds(5)
     private static let maxPause = TimeAmount.hours(1)
@@ -22,8 +22,8 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
     private static let maxChecksWhileFull = 12
 
     /// What a node knows about the cluster's dump.
-    struct Situation: Sendable {
-        enum Leader: Sendable {
+    package struct Situation: Sendable {
+        package enum Leader: Sendable {
             case pulls
             /// It is about to connect to the server.
             case connects
@@ -37,7 +37,7 @@ final class Standby: @unchecked Sendable {  // It is used on the upstream's loop
         var isAwaited: Bool?
         var leader: Leader
 
-        init(isAwaited: Bool? = nil, leader: Leader) {
+        package init(isAwaited: Bool? = nil, leader: Leader) {
             self.isAwaited = isAwaited
             self.leader = leader
         }
@@ -156,7 +156,7 @@ extension Standby.Situation.Leader {
     /// - Parameters:
     ///   - state: the upstream's state, as the leader reports it.
     ///   - alerts: the codes of the leader's alerts.
-    init(_ state: UpstreamState, alerts: [String]) {
+    package init(_ state: UpstreamState, alerts: [String]) {
         let failures = alerts.filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
         self =
             switch state {

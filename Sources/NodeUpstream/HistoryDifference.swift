@@ -4,22 +4,22 @@ import Common
 ///
 ///     let difference = HistoryDifference(log: state.executed, server: facts, source: factsInUse)
 ///     if !difference.extra.isEmpty { … }  // all replicas would get them
-struct HistoryDifference: Hashable, Sendable {
+package struct HistoryDifference: Hashable, Sendable {
     /// Transactions of the log that the server lacks.
-    var missing: GTIDSet
+    package var missing: GTIDSet
     /// The part of ``missing`` that the server committed itself. It was restored or reset, and will use these GTIDs again.
-    var forgotten: GTIDSet
+    package var forgotten: GTIDSet
     /// Transactions that only the server has.
-    var extra: GTIDSet
+    package var extra: GTIDSet
     /// Transactions that the log lacks, and that the server cannot send because it has purged them.
-    var purged: GTIDSet
+    package var purged: GTIDSet
 
     /// - Parameters:
     ///   - log: every transaction of the log.
     ///   - acceptedLoss: transactions of the log that a server may lack. This does not cover transactions that the server committed itself.
     ///   - server: what the new server has answered.
     ///   - source: what is known about the server from which the log's last events come.
-    init(log: GTIDSet, acceptedLoss: GTIDSet = GTIDSet(), server: UpstreamPreparation.Facts, source: UpstreamPreparation.Facts) {
+    package init(log: GTIDSet, acceptedLoss: GTIDSet = GTIDSet(), server: UpstreamPreparation.Facts, source: UpstreamPreparation.Facts) {
         let executed = server.executed ?? GTIDSet()
         let lacking = log.subtracting(executed.union(server.owned))
         forgotten = lacking.committed(at: server.serverUUID)
@@ -34,7 +34,7 @@ struct HistoryDifference: Hashable, Sendable {
 
 extension GTIDSet {
     /// The transactions that were first committed at a server, by its `server_uuid`.
-    func committed(at serverUUID: String) -> GTIDSet {
+    package func committed(at serverUUID: String) -> GTIDSet {
         var result = GTIDSet()
         for entry in entries where entry.source.description == serverUUID {
             for range in entry.ranges { result.insert(source: entry.source, tag: entry.tag, range: range) }

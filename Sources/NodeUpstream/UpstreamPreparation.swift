@@ -8,7 +8,7 @@ import MySQLClient
 ///         try preparation.receive(answer)
 ///     }
 ///     // Then send preparation.dumpCommand.
-struct UpstreamPreparation {
+package struct UpstreamPreparation {
     /// What the preparation must know about the log and the cluster.
     struct Ours: Sendable {
         /// Every committed transaction, and those that the upstream had purged before the first one.
@@ -44,10 +44,10 @@ struct UpstreamPreparation {
     }
 
     /// The answers of the upstream.
-    struct Facts: Hashable, Sendable {
+    package struct Facts: Hashable, Sendable {
         var version = ""
         var serverID: UInt32 = 0
-        var serverUUID = ""
+        package var serverUUID = ""
         var checksum = ChecksumAlgorithm.none
         var purged = GTIDSet()
         var owned = GTIDSet()
@@ -58,11 +58,11 @@ struct UpstreamPreparation {
         var semiSync: SemiSyncSettings?
         /// The `server_uuid` of each server that it receives transactions from, or tries to, and whether it is connected to it now. Nil if the
         /// user may not ask.
-        var sources: [String: Bool]?
+        package var sources: [String: Bool]?
         /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/look`` asks for it.
         var stuckCommits: UInt64 = 0
 
-        init() {}
+        package init() {}
     }
 
     private enum Step: Int {
@@ -328,7 +328,7 @@ extension UpstreamPreparation.Facts {
     var isReplica: Bool { sources?.isEmpty == false }
 
     /// Whether it is connected to a server that it replicates from.
-    var isReceiving: Bool { sources?.values.contains(true) ?? false }
+    package var isReceiving: Bool { sources?.values.contains(true) ?? false }
 
     /// Whether Kingbus can pull from this server instead of `current` without losing transactions. For that, all transactions that arrive at
     /// `current` must also arrive at this server.

@@ -5,7 +5,7 @@ import NIOCore
 ///
 /// Clients of a semi-synchronous primary wait until a leader pulls. Without this, they would wait for as long as the leader does not reach
 /// the primary, or its disk is full.
-struct PullWatch: Sendable {
+package struct PullWatch: Sendable {
     /// How long a leader may fail to pull. Most failures end sooner.
     private static let patience = TimeAmount.seconds(5)
     /// The pause after a transfer. It may have failed, and the log accepts nothing during a transfer.
@@ -14,14 +14,14 @@ struct PullWatch: Sendable {
     /// When this node last pulled or did not have to, or the end of the pause.
     private var lastPull: NIODeadline
 
-    init(at now: NIODeadline) { lastPull = now }
+    package init(at now: NIODeadline) { lastPull = now }
 
     /// The members that should lead instead of this node; empty if it should not transfer leadership now.
     ///
     /// - Parameters:
     ///   - isSilent: whether the primary has given this node no sign of life for some seconds. The dump may not have noticed that yet.
     ///   - pullers: returns the members that could pull. It is called only if this node has failed for too long.
-    mutating func successors(
+    package mutating func successors(
         isLeader: Bool, isSilent: Bool, _ status: Upstream.Status, at now: NIODeadline, pullers: () -> [Member]
     ) -> [Member] {
         let isCutOff = isSilent && status.state != .stopped

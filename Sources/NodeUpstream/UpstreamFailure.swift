@@ -1,7 +1,7 @@
 import Common
 
 /// Why pulling from a server of the upstream stopped, or cannot begin.
-struct UpstreamFailure: Error, Hashable, Sendable {
+package struct UpstreamFailure: Error, Hashable, Sendable {
     enum Kind: Hashable, Sendable {
         /// Another attempt may succeed soon. Examples are a network failure, a restart and a full disk.
         case retry
@@ -16,15 +16,15 @@ struct UpstreamFailure: Error, Hashable, Sendable {
 
     var kind: Kind
     /// Stable, for scripts: `access_denied`, `gtid_mode`, `purged`…
-    var code: String
+    package var code: String
     /// What happened and where.
-    var message: String
+    package var message: String
     /// What to do about it.
-    var hint: String
+    package var hint: String
     /// Transactions that Kingbus needs and the upstream has purged.
-    var missing = GTIDSet()
+    package var missing = GTIDSet()
     /// Transactions that Kingbus has, and that the upstream does not have or has with other contents.
-    var errant = GTIDSet()
+    package var errant = GTIDSet()
     /// Whether the server lacks something that it is about to get from another one.
     var isCatchingUp = false
     /// Whether this is the stored reason of an earlier block, and not a new failure.
@@ -33,10 +33,10 @@ struct UpstreamFailure: Error, Hashable, Sendable {
     var isBeforeGreeting = false
 
     /// The alert that reports this failure; nil if the code is not an alert's, or comes from a block that a newer release has stored.
-    var alert: AlertCode? { AlertCode(rawValue: Self.alertPrefix + code) }
+    package var alert: AlertCode? { AlertCode(rawValue: Self.alertPrefix + code) }
 
     /// The code of the failures that an alert about the upstream reports.
-    static func code(of alert: AlertCode) -> String {
+    package static func code(of alert: AlertCode) -> String {
         assert(alert.rawValue.hasPrefix(alertPrefix), "\(alert) is not an alert about the upstream")
         return String(alert.rawValue.dropFirst(alertPrefix.count))
     }
@@ -125,7 +125,7 @@ extension UpstreamFailure {
     /// What to do about it while servers are registered for failover. `upstream set` is refused then.
     ///
     /// - Parameter primary: the name of the registered server that is the upstream.
-    func hint(forPrimary primary: String) -> String {
+    package func hint(forPrimary primary: String) -> String {
         guard hint.contains("upstream set") else { return hint }
         guard errant.isEmpty else {
             return "Kingbus repairs \(primary) if it can. If this alert stays, make another server the primary: kingbus-ctl failover"
@@ -134,10 +134,10 @@ extension UpstreamFailure {
     }
 
     /// Whether a person must do something before it can go on.
-    var needsPerson: Bool { kind == .blocked || kind == .barred }
+    package var needsPerson: Bool { kind == .blocked || kind == .barred }
 
     /// The same, with a message that names the server: there may be several.
-    func naming(_ server: String) -> UpstreamFailure {
+    package func naming(_ server: String) -> UpstreamFailure {
         guard !message.contains(server) else { return self }
         var named = self
         if let words = message.firstRange(of: Self.subject) {
@@ -151,7 +151,7 @@ extension UpstreamFailure {
     private static let subject = "the upstream"
 
     /// The code of a failure's alert is this, followed by the failure's code.
-    static let alertPrefix = "upstream_"
+    package static let alertPrefix = "upstream_"
     /// The server refuses connections without compression. Kingbus connects again at once, with compression.
     static let compressionCode = "compression"
 

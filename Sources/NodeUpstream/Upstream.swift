@@ -16,43 +16,43 @@ import Synchronization
 ///
 /// It runs on the event loop of consensus and calls consensus directly, because a commit at a semi-synchronous primary waits for it. Such a primary
 /// gets an ACK as soon as its transactions are committed here.
-final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loop` only; what others ask is behind `shared`.
-    enum State: String, Sendable {
+package final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loop` only; what others ask is behind `shared`.
+    package enum State: String, Sendable {
         case running, connecting, stopped, blocked
     }
 
     /// What the cluster's status shows.
-    struct Status: Sendable {
-        var state = State.stopped
+    package struct Status: Sendable {
+        package var state = State.stopped
         /// The server from which Kingbus pulls; nil if there is none.
-        var server: HostPort?
+        package var server: HostPort?
         /// Why Kingbus cannot pull, for each candidate that was tried; empty while it pulls.
-        var failures: [UpstreamFailure] = []
+        package var failures: [UpstreamFailure] = []
         /// Problems that a person should correct, although Kingbus pulls.
-        var complaints: [UpstreamFailure] = []
+        package var complaints: [UpstreamFailure] = []
         var version = ""
         var lastTimestamp: UInt32 = 0
         /// When the newest event arrived.
         var lastArrival = NIODeadline.uptimeNanoseconds(0)
-        var events: UInt64 = 0
-        var bytes: UInt64 = 0
-        var transactions: UInt64 = 0
-        var connections: UInt64 = 0
+        package var events: UInt64 = 0
+        package var bytes: UInt64 = 0
+        package var transactions: UInt64 = 0
+        package var connections: UInt64 = 0
         /// Bytes received and not committed yet.
-        var pendingBytes = 0
+        package var pendingBytes = 0
         /// Whether each commit that the server reports to a client is committed here, too.
-        var isSemiSync = false
+        package var isSemiSync = false
         /// Whether this node has a connection with which it could pull at once if it led.
-        var hasStandby = false
+        package var hasStandby = false
         /// Bytes that events which are being received still need on the disk.
-        var neededBytes: UInt64 = 0
+        package var neededBytes: UInt64 = 0
         /// What the server in use had when it was last asked, about once a minute.
-        var serverExecuted = GTIDSet()
+        package var serverExecuted = GTIDSet()
         /// The disks that are nearly full. Kingbus does not pull if there are any.
-        var fullDisks: Set<Disks> = []
+        package var fullDisks: Set<Disks> = []
 
         /// All ``failures``, joined into one.
-        var failure: UpstreamFailure? { .joining(failures) }
+        package var failure: UpstreamFailure? { .joining(failures) }
 
         /// After a second without an event the server has sent all that it has.
         private static let silence = TimeAmount.seconds(1)
@@ -60,13 +60,13 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         /// How old the newest event is while there are more to come, in seconds; 0 if there are none.
         ///
         /// - Parameter time: the time of day, in seconds since 1970.
-        func lagSeconds(at now: NIODeadline, time: UInt64) -> Double {
+        package func lagSeconds(at now: NIODeadline, time: UInt64) -> Double {
             let isBehind = pendingBytes > 0 || now - lastArrival < Self.silence
             return isBehind ? max(0, Double(time) - Double(lastTimestamp)) : 0
         }
     }
 
-    struct Options: Sendable {
+    package struct Options: Sendable {
         var spoolDirectory: String
         var heartbeat: TimeAmount
         var startSet: GTIDSet?
@@ -79,7 +79,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         /// The time between checks of the ``Standby``.
         var standbyInterval: TimeAmount
 
-        init(
+        package init(
             spoolDirectory: String, heartbeat: TimeAmount = .seconds(5), startSet: GTIDSet? = nil, address: HostPort? = nil,
             lookInterval: TimeAmount = .seconds(5), watchInterval: TimeAmount = .seconds(60), standbyInterval: TimeAmount = .seconds(1)
         ) {
@@ -98,7 +98,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     /// The delay before a leader that no quorum has confirmed asks again.
     private static let confirmDelay = TimeAmount.milliseconds(250)
 
-    typealias Confirm = @Sendable (UInt64, @escaping @Sendable (Bool) -> Void) -> Void
+    package typealias Confirm = @Sendable (UInt64, @escaping @Sendable (Bool) -> Void) -> Void
 
     var loop: any EventLoop { consensus.loop }
     private let confirmLeadership: Confirm
@@ -109,7 +109,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     let logger: Logger
     let shared = Mutex(Status())
     /// How long batches took from their proposal until they were committed.
-    let commitTimes = DurationCounts()
+    package let commitTimes = DurationCounts()
 
     private(set) var settings = UpstreamSettings()
     private(set) var term: UInt64?
@@ -138,7 +138,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     private var followers: @Sendable () -> Set<String> = { [] }
 
     /// - Parameter confirm: asks whether this node still leads in a term. It is called on `loop`, and may answer on any thread.
-    init(consensus: Consensus, sealer: Sealer, options: Options, confirm: Confirm? = nil, logger: Logger) {
+    package init(consensus: Consensus, sealer: Sealer, options: Options, confirm: Confirm? = nil, logger: Logger) {
         confirmLeadership = confirm ?? { term, completion in consensus.confirmLeadership(term: term, completion: completion) }
         self.consensus = consensus
         committed = consensus.committed
@@ -147,7 +147,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         self.logger = logger
     }
 
-    var status: Status { shared.withLock { $0 } }
+    package var status: Status { shared.withLock { $0 } }
 
     // MARK: - What begins and ends it
 
@@ -157,14 +157,14 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     /// Keeps a connection ready from now on, also while this node does not lead.
     ///
     /// - Parameter situation: called on `loop`, before each check of the connection.
-    func keepStandby(_ situation: @escaping @Sendable () -> Standby.Situation) {
+    package func keepStandby(_ situation: @escaping @Sendable () -> Standby.Situation) {
         loop.execute { self.standby = Standby(for: self, every: self.options.standbyInterval, situation: situation) }
     }
 
-    func setFollowers(_ followers: @escaping @Sendable () -> Set<String>) { loop.execute { self.followers = followers } }
+    package func setFollowers(_ followers: @escaping @Sendable () -> Set<String>) { loop.execute { self.followers = followers } }
 
     /// Sets the term in which consensus allows this node to pull; nil if it may not pull any more.
-    func ingestTermChanged(_ term: UInt64?) {
+    package func ingestTermChanged(_ term: UInt64?) {
         loop.execute { [self] in
             self.term = term
             guard let term else {
@@ -182,7 +182,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         }
     }
 
-    func settingsChanged(_ settings: UpstreamSettings) {
+    package func settingsChanged(_ settings: UpstreamSettings) {
         loop.execute { [self] in
             let isSame = settings.isSameOrder(as: self.settings)
             self.settings = settings
@@ -201,7 +201,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     }
 
     /// Forgets all failures and tries again at once. Call this if their cause may be gone.
-    func tryAgain() {
+    package func tryAgain() {
         loop.execute { [self] in
             endLoginPauses()
             startOver()
@@ -210,10 +210,10 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
     }
 
     /// The disks that are nearly full: this node's, or those of so many other members that no majority has space.
-    enum Disks { case own, others }
+    package enum Disks { case own, others }
 
     /// Pauses the dump while any disks are nearly full.
-    func setLacksSpace(_ lacksSpace: Bool, on disks: Disks) {
+    package func setLacksSpace(_ lacksSpace: Bool, on disks: Disks) {
         loop.execute { [self] in
             let fullDisks = shared.withLock { shared in
                 if lacksSpace { shared.fullDisks.insert(disks) } else { shared.fullDisks.remove(disks) }
@@ -225,7 +225,7 @@ final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loo
         }
     }
 
-    func stop() {
+    package func stop() {
         loop.execute { [self] in
             settings.isStarted = false
             standby?.end()

@@ -6,10 +6,10 @@ import NodeConsensus
 /// Questions to servers before a change that a person has requested.
 extension Upstream {
     /// The answers of a server, and why Kingbus cannot pull from it.
-    struct Answer {
+    package struct Answer {
         var url: String
-        var failure: UpstreamFailure?
-        var facts: UpstreamPreparation.Facts
+        package var failure: UpstreamFailure?
+        package var facts: UpstreamPreparation.Facts
     }
 
     /// A server that has not answered after this long counts as unreachable: a person is waiting.
@@ -55,7 +55,7 @@ extension Upstream {
     ///
     /// - Returns: a reason for each server. There is none if Kingbus can pull from one of them, or if one is about to get the transactions that it
     ///   lacks. There is also none if Kingbus does not pull now, because then there is nothing to lose.
-    func reasonsNotToSwitch(to urls: [MySQLURL], password: SecretBytes) async -> [UpstreamFailure] {
+    package func reasonsNotToSwitch(to urls: [MySQLURL], password: SecretBytes) async -> [UpstreamFailure] {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 guard connection?.hasBegun == true else { return continuation.resume(returning: []) }
@@ -92,7 +92,7 @@ extension Upstream {
     // MARK: - A switch to one server
 
     /// Checks whether Kingbus can pull from a server. A block of the server does not count, because a person has named the server.
-    func ask(_ url: MySQLURL, password: SecretBytes) async -> Answer {
+    package func ask(_ url: MySQLURL, password: SecretBytes) async -> Answer {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 let target = makeTarget(url, password)
@@ -104,7 +104,7 @@ extension Upstream {
     }
 
     /// The facts about the server in use. If Kingbus does not pull now, only the `server_uuid` of the log's last source is known.
-    func sourceFacts() async -> UpstreamPreparation.Facts {
+    package func sourceFacts() async -> UpstreamPreparation.Facts {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 guard let connection, connection.hasBegun else {
@@ -131,7 +131,8 @@ extension Upstream {
     /// Compares the last transactions that a server and the log have in common.
     ///
     /// - Returns: a failure if the server has another transaction under one of these GTIDs.
-    func findOtherTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async -> UpstreamFailure? {
+    package func findOtherTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async -> UpstreamFailure?
+    {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 let target = makeTarget(url, password)
@@ -168,7 +169,7 @@ extension Upstream {
     // MARK: - Gaps that no server can fill
 
     /// Why transactions should not be skipped; nil if there is no such reason.
-    func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool) async -> UpstreamFailure? {
+    package func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool) async -> UpstreamFailure? {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 askAll(settings.urls, by: { look(at: $0, completion: $1) }) { answers in
