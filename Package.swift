@@ -94,16 +94,28 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .target(
+            name: "NodeServing",
+            dependencies: [
+                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOTLS", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: settings
+        ),
         .executableTarget(
             name: "kingbus-node",
             dependencies: [
-                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream",
-                "Raft", "ToolArguments", argumentParser,
+                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodePeers", "NodeServing",
+                "NodeUpstream", "Raft", "ToolArguments", argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdCore", package: "hummingbird"),
@@ -160,7 +172,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),

@@ -7,6 +7,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeServing
 @testable import kingbus_node
 
 /// The limits of a node. Other limits are tested with the code that they belong to.
@@ -20,27 +21,27 @@ import Testing
     /// For each row of the table: where its constants are. Some limits are not a constant of ours.
     private static let rows: [String: [String]] = {
         let sql = "Common/SQL/SQLLimits"
-        let session = "kingbus-node/Serving/SQL/SessionVariables"
-        let prepared = "kingbus-node/Serving/SQL/PreparedStatements"
+        let session = "NodeServing/SQL/SessionVariables"
+        let prepared = "NodeServing/SQL/PreparedStatements"
         let http = "kingbus-node/Admin/AdminServer"
         let operations = "kingbus-node/Node/Operations"
         let failover = "Common/ClusterState/FailoverSettings"
         return [
-            "connections to a node's MySQL port": ["kingbus-node/Serving/Connection/ReplicaRegistry maxConnections"],
-            "time to log in there": ["kingbus-node/Serving/Connection/ReplicaConnection loginTimeout"],
+            "connections to a node's MySQL port": ["NodeServing/Connection/ReplicaRegistry maxConnections"],
+            "time to log in there": ["NodeServing/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],
             "wrong passwords of a user from one address before logins take three seconds": [
-                "kingbus-node/Serving/Connection/Logins maxFast"
+                "NodeServing/Connection/Logins maxFast"
             ],
             "packet of a client that has not logged in": ["Common/Protocol/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
             "packet, such as a request for a binlog dump with its GTID set": [
-                "kingbus-node/Serving/Connection/ReplicaConnection maxCommandBytes"
+                "NodeServing/Connection/ReplicaConnection maxCommandBytes"
             ],
             "SQL statement": ["\(sql) maxStatementBytes"],
             "parts of a statement": ["\(sql) maxTokens", "\(sql) maxOperators", "\(sql) maxNesting"],
             "columns of a SELECT": ["\(sql) maxColumns"],
             "text that a statement reads and makes": ["\(sql) maxWorkBytes"],
-            "pattern of LIKE": ["kingbus-node/Serving/SQL/LikePattern maxCharacters"],
+            "pattern of LIKE": ["NodeServing/SQL/LikePattern maxCharacters"],
             "user variables of a connection": ["\(session) maxUserVariables", "\(session) maxUserVariableBytes"],
             "prepared statements of a connection": ["\(prepared) maxCount", "\(prepared) maxTextBytes"],
             "connections to a node's admin port": ["\(http) maxConnections"],

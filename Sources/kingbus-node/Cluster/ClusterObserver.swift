@@ -5,6 +5,7 @@ import NIOCore
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeServing
 import NodeUpstream
 import Synchronization
 

@@ -1,6 +1,7 @@
 import Common
 import Log
 import NIOCore
+import NodeServing
 
 /// The parts of the log that a node's readers still need. Segments are identified by their first index.
 struct LogNeeds: Codable, Hashable, Sendable {

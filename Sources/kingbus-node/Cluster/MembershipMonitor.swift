@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NodeConsensus
 import NodePeers
+import NodeServing
 import Raft
 import Synchronization
 

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeServing
 import NodeUpstream
 
 /// Keeps the passwords in the log usable while the secret that encrypts them is changed.

@@ -2,6 +2,7 @@ import Logging
 import NIOSSL
 import NodeBase
 import NodePeers
+import NodeServing
 
 extension Node {
     /// Reads certificates, tokens, the secret file and the log level again. If one of them cannot be used, all stay as they are. Open connections

@@ -8,6 +8,7 @@ import NIOSSL
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeServing
 import NodeUpstream
 import Raft
 import ServiceLifecycle

@@ -2,6 +2,7 @@ import Common
 import Logging
 import NIOPosix
 import NodeBase
+import NodeServing
 
 /// The ports for clients. They are opened before the node is made.
 struct NodePorts: Sendable {

@@ -8,6 +8,7 @@ import NIOPosix
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeServing
 import Raft
 
 /// Purges the beginning of the log, as the retention settings or a request demand. Only the leader decides what is purged.

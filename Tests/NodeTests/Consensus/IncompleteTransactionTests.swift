@@ -4,7 +4,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// What a node that has just started reports about the end of its log.
 @Suite struct IncompleteTransactionTests {

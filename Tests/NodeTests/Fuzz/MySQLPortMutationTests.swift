@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Mutations of recorded sessions in every state of the MySQL port. Nothing traps, closed connections leave nothing in memory, and every answer
 /// consists of whole packets.

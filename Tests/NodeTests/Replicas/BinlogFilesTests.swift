@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Binlog files in a log of several segments.
 @Suite struct BinlogFilesTests {

@@ -3,6 +3,7 @@ import NIOEmbedded
 import NIOSSL
 import Testing
 
+@testable import NodeServing
 @testable import kingbus_node
 
 @Suite struct CipherReaderTests {

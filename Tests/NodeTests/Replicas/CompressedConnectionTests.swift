@@ -4,7 +4,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Clients of the MySQL port that asked for compression.
 @Suite struct CompressedConnectionTests {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Dumps that begin at places that earlier dumps have passed.
 @Suite struct DumpCheckpointTests {

@@ -9,6 +9,7 @@ import Synchronization
 import Testing
 
 @testable import NodeBase
+@testable import NodeServing
 @testable import kingbus_node
 
 /// Which clients can log in to the MySQL port, and how long they wait after wrong passwords.

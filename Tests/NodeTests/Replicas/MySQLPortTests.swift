@@ -6,7 +6,7 @@ import NIOPosix
 import Testing
 
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct MySQLPortTests {
     private let phase = Reloadable(StartPhase.opening)

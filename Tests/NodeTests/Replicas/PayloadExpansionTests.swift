@@ -4,7 +4,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Compressed transactions for a reader that wants them expanded.
 @Suite struct PayloadExpansionTests {

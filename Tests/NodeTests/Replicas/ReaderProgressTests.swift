@@ -1,6 +1,6 @@
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct ReaderProgressTests {
     /// For each look, the bytes that were sent and the bytes that wait. Then the number of looks after which the reader is stuck; nil if it is not.

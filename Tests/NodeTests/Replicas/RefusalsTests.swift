@@ -5,7 +5,7 @@ import Testing
 
 @testable import MySQLClient
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct RefusalsTests {
     private static let uuid = "4e11fa47-71ca-11e1-9e33-c80aa9429562"

@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct ReplicaConnectionTests {
     private let fixture: LogFixture

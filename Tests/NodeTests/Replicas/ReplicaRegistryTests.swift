@@ -2,6 +2,7 @@ import ClusterAPI
 import NIOCore
 import Testing
 
+@testable import NodeServing
 @testable import kingbus_node
 
 /// What the metrics show about readers that connect again and again.

@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// The binlog files that readers see after a change of the upstream.
 @Suite struct ReplicaStreamEpochTests {

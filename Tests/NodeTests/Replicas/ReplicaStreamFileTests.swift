@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Copies of the upstream's files that a reader makes.
 @Suite struct ReplicaStreamFileTests {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// Dumps from positions at which no stored event begins, and from the end of the log.
 @Suite struct ReplicaStreamPlaceTests {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// What a reader gets from a real log.
 @Suite struct ReplicaStreamTests {

@@ -4,8 +4,8 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeServing
 @testable import NodeUpstream
-@testable import kingbus_node
 
 /// Semi-synchronous dumps. The assembler of the upstream connection reads them: it is the other side of the same protocol.
 @Suite struct SemiSyncReplicaTests {

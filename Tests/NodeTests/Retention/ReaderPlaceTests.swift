@@ -3,7 +3,7 @@ import Log
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct ReaderPlaceTests {
     private let fixture: LogFixture

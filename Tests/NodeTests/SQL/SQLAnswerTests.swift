@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct SQLAnswerTests {
     private func check(_ table: [(String, String)]) {

@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct SQLBoundsTests {
     @Test(arguments: ["(", "-", "NOT ", "!", "f(", "@a := ", "BINARY ", "1 + ", "1 = ", "1 AND ", "1 IN (", "CONCAT(1, ", "CASE WHEN "])

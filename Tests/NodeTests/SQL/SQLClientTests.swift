@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 /// The statements of known clients, in the order in which they send them, each with its answer.
 @Suite struct SQLClientTests {

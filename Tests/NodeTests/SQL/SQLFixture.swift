@@ -1,6 +1,6 @@
 import Common
 
-@testable import kingbus_node
+@testable import NodeServing
 
 /// One connection to a server with known facts, whose answers are written as one line of text each.
 struct SQLFixture {

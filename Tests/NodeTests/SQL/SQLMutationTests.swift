@@ -1,8 +1,8 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 @Suite struct SQLMutationTests {
     private static let statements: [[UInt8]] = [

@@ -1,7 +1,7 @@
 import Common
 import Testing
 
-@testable import kingbus_node
+@testable import NodeServing
 
 /// SHOW STATUS has the connection's own values, as in MySQL 9.7.4.
 @Suite struct SessionStatusTests {

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import NodeBase
+@testable import NodeServing
 @testable import kingbus_node
 
 /// Users as the log has them, and their changes.

@@ -6,6 +6,7 @@ import NIOPosix
 import Testing
 
 @testable import NodeBase
+@testable import NodeServing
 @testable import kingbus_node
 
 /// Starts of a node whose MySQL port is in use.

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeServing
 
 /// A data directory of release 0.1.0: see the `NOTICE` next to it.
 @Suite struct ReleasedDataTests {

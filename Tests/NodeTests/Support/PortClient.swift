@@ -6,6 +6,7 @@ import NIOEmbedded
 import NIOSSL
 
 @testable import NodeBase
+@testable import NodeServing
 @testable import kingbus_node
 
 /// A client of the MySQL port whose connection is the real handler, without a socket.

@@ -5,6 +5,7 @@ import MySQLClient
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeServing
 import NodeUpstream
 
 /// `GET /metrics`.

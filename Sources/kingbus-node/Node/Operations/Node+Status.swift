@@ -4,6 +4,7 @@ import Log
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeServing
 import Synchronization
 
 /// The state of the cluster and of this node, for the API.

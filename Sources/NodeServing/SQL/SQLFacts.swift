@@ -71,7 +71,7 @@ struct BinlogFacts: Hashable, Sendable {
 }
 
 /// The server that the cluster reads from.
-struct SourceFacts: Hashable, Sendable {
+package struct SourceFacts: Hashable, Sendable {
     var host: String
     var port: UInt16
     var isRunning: Bool
@@ -81,7 +81,7 @@ struct SourceFacts: Hashable, Sendable {
     /// Nil if it is not known.
     var secondsBehind: UInt64?
 
-    init(host: String, port: UInt16, isRunning: Bool, isConnecting: Bool, error: String, secondsBehind: UInt64? = nil) {
+    package init(host: String, port: UInt16, isRunning: Bool, isConnecting: Bool, error: String, secondsBehind: UInt64? = nil) {
         self.host = host
         self.port = port
         self.isRunning = isRunning

@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// A client can guess passwords by logging in again and again. So after ``FailedLogins/maxFast`` wrong passwords, logins take longer, but only
 /// those as the same user from the same address. Nobody is locked out: a replica with a wrong password may share its address with others.
-final class Logins: Sendable {
+package final class Logins: Sendable {
     /// Whether every user and password is accepted while there are no accounts.
     private let allowsAnyone: Bool
     /// Seconds since 1970.
@@ -15,17 +15,17 @@ final class Logins: Sendable {
     private let accounts: Mutex<[String: Account]>
     private let failures = Mutex(FailedLogins())
 
-    init(accounts: [String: Account], allowsAnyone: Bool, clock: @escaping @Sendable () -> UInt64 = { UnixTime.now.seconds }) {
+    package init(accounts: [String: Account], allowsAnyone: Bool, clock: @escaping @Sendable () -> UInt64 = { UnixTime.now.seconds }) {
         self.accounts = Mutex(accounts)
         self.allowsAnyone = allowsAnyone
         self.clock = clock
     }
 
     /// Applies to all later logins. Connections stay open.
-    func setAccounts(_ accounts: [String: Account]) { self.accounts.withLock { $0 = accounts } }
+    package func setAccounts(_ accounts: [String: Account]) { self.accounts.withLock { $0 = accounts } }
 
     /// Whether there are users, but none of their passwords can be decrypted.
-    var refusesAll: Bool { accounts.withLock { !$0.isEmpty && $0.values.allSatisfy { $0.password == nil } } }
+    package var refusesAll: Bool { accounts.withLock { !$0.isEmpty && $0.values.allSatisfy { $0.password == nil } } }
 
     /// The verifiers of the passwords that a user can log in with now, the newest first. Empty for an unknown user.
     func verifiers(for user: String) -> [PasswordVerifier] {

@@ -14,7 +14,7 @@ import Synchronization
 ///
 /// A replica tries to connect to a source only a limited number of times, and at a closed port each attempt fails at once. So clients that
 /// connect early wait (``EarlyClient``).
-final class MySQLPort: Sendable {
+package final class MySQLPort: Sendable {
     private struct Shared {
         var service: MySQLService?
         /// For each client that waits: the closure that lets it in.
@@ -31,7 +31,7 @@ final class MySQLPort: Sendable {
 
     /// - Parameter address: port 0 takes a free one.
     /// - Throws: ``SetupError`` if the port cannot be opened.
-    static func open(on address: HostPort, group: any EventLoopGroup, phase: Reloadable<StartPhase>) async throws -> MySQLPort {
+    package static func open(on address: HostPort, group: any EventLoopGroup, phase: Reloadable<StartPhase>) async throws -> MySQLPort {
         let port = MySQLPort(phase: phase)
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: 256)
@@ -63,10 +63,10 @@ final class MySQLPort: Sendable {
     var number: UInt16? { shared.withLock { $0.channel }?.localAddress?.port.flatMap(UInt16.init(exactly:)) }
 
     /// Whether clients are let in.
-    var isServing: Bool { service != nil }
+    package var isServing: Bool { service != nil }
 
     /// Lets clients in, including those that wait.
-    func serve(_ service: MySQLService) {
+    package func serve(_ service: MySQLService) {
         let waiting = shared.withLock { shared in
             defer { shared.waiting = [:] }
             shared.service = service
@@ -76,7 +76,7 @@ final class MySQLPort: Sendable {
     }
 
     /// Accepts no more clients. Those that are connected stay.
-    func close() async { try? await shared.withLock { $0.channel }?.close() }
+    package func close() async { try? await shared.withLock { $0.channel }?.close() }
 
     // MARK: - Clients that wait
 
@@ -98,14 +98,14 @@ final class MySQLPort: Sendable {
 }
 
 /// Lets clients in, as one of the node's services. To make the key for logins takes some tenths of a second, and nothing else should wait for that.
-struct MySQLOpening: Service {
+package struct MySQLOpening: Service {
     /// - Throws: `SetupError` if the port cannot serve.
     let open: @Sendable () async throws -> Void
 
-    init(open: @escaping @Sendable () async throws -> Void) { self.open = open }
+    package init(open: @escaping @Sendable () async throws -> Void) { self.open = open }
 
     /// Lets clients in and waits for the node's end.
-    func run() async throws {
+    package func run() async throws {
         try await open()
         try await gracefulShutdown()
     }

@@ -4,8 +4,8 @@ import NodeBase
 import Synchronization
 
 /// The connections of this node's MySQL port: who is connected, what each connection does, and how to end it.
-final class ReplicaRegistry: Sendable {
-    enum Activity: String, Sendable {
+package final class ReplicaRegistry: Sendable {
+    package enum Activity: String, Sendable {
         case command
         /// A dump with more to send.
         case streaming
@@ -13,46 +13,46 @@ final class ReplicaRegistry: Sendable {
         case waiting
     }
 
-    struct Connection: Sendable {
-        var id: UInt32
-        var user: String
-        var address: String
+    package struct Connection: Sendable {
+        package var id: UInt32
+        package var user: String
+        package var address: String
         var database: String?
         var since: NIODeadline { didSet { beganAt = UnixTime.now.seconds } }
         /// The same by the wall clock, in seconds since 1970.
-        private(set) var beganAt: UInt64 = 0
-        var activity = Activity.command
-        var serverID: UInt32 = 0
-        var serverUUID = ""
+        package private(set) var beganAt: UInt64 = 0
+        package var activity = Activity.command
+        package var serverID: UInt32 = 0
+        package var serverUUID = ""
         /// From COM_REGISTER_SLAVE.
         var reportedHost = ""
         var reportedPort: UInt16 = 0
         var isRegistered = false
         /// Whether the dump was asked for by GTID.
         var asksByGTID = false
-        var sentGTID: GTID?
-        var sentTimestamp: UInt32 = 0
+        package var sentGTID: GTID?
+        package var sentTimestamp: UInt32 = 0
         /// The visible index when the dump last looked. If the dump waits, it has sent everything up to here.
-        var sentIndex: UInt64 = 0
-        var sentTransactions: UInt64 = 0
-        var sentBytes: UInt64 = 0
+        package var sentIndex: UInt64 = 0
+        package var sentTransactions: UInt64 = 0
+        package var sentBytes: UInt64 = 0
         /// How many of this node's committed transactions the reader had when the dump began; nil if it did not ask by GTID.
-        var heldTransactions: UInt64?
+        package var heldTransactions: UInt64?
         /// How many of the sent transactions a semi-synchronous replica has acknowledged; nil for other readers.
         var acknowledgedTransactions: UInt64?
         /// The last transaction that the replica has acknowledged.
-        var acknowledgedGTID: GTID?
+        package var acknowledgedGTID: GTID?
         /// Whether an ACK is missing that the replica was asked for.
-        var owesACK = false
+        package var owesACK = false
         /// Nil if there is no dump.
-        var place: ReaderPlace?
+        package var place: ReaderPlace?
 
         var reader: Reader { Reader(user: user, serverUUID: serverUUID) }
-        var isDumping: Bool { activity != .command }
+        package var isDumping: Bool { activity != .command }
         var isSemiSync: Bool { isDumping && acknowledgedTransactions != nil }
 
         /// How many of the sent transactions the reader has, as far as this node can know.
-        var receivedTransactions: UInt64 { acknowledgedTransactions ?? sentTransactions }
+        package var receivedTransactions: UInt64 { acknowledgedTransactions ?? sentTransactions }
 
         /// Whether this connection dumps to a replica.
         ///
@@ -80,23 +80,23 @@ final class ReplicaRegistry: Sendable {
     }
 
     /// A replica or tool. It stays the same when it connects again.
-    struct Reader: Hashable, Sendable {
-        var user: String
+    package struct Reader: Hashable, Sendable {
+        package var user: String
         /// Empty for tools.
-        var serverUUID: String
+        package var serverUUID: String
 
-        init(user: String, serverUUID: String) {
+        package init(user: String, serverUUID: String) {
             self.user = user
             self.serverUUID = serverUUID
         }
     }
 
     /// What a reader was sent, over all of its connections.
-    struct Sent: Sendable {
+    package struct Sent: Sendable {
         /// The dumps that run.
-        var dumps = 0
-        var bytes: UInt64 = 0
-        var transactions: UInt64 = 0
+        package var dumps = 0
+        package var bytes: UInt64 = 0
+        package var transactions: UInt64 = 0
         /// When the last dump ended.
         fileprivate var end = NIODeadline.distantPast
 
@@ -160,8 +160,8 @@ final class ReplicaRegistry: Sendable {
         }
     }
 
-    var connections: [Connection] { shared.withLock { $0.entries.values.map(\.connection) }.sorted { $0.id < $1.id } }
-    var count: Int { shared.withLock { $0.entries.count } }
+    package var connections: [Connection] { shared.withLock { $0.entries.values.map(\.connection) }.sorted { $0.id < $1.id } }
+    package var count: Int { shared.withLock { $0.entries.count } }
 
     func add(_ connection: Connection, close: @escaping @Sendable (Ending) -> Void) {
         shared.withLock { $0.entries[connection.id] = Entry(connection: connection, close: close) }
@@ -175,7 +175,7 @@ final class ReplicaRegistry: Sendable {
     }
 
     /// All readers that are connected, or were within a day.
-    var readers: [Reader: Sent] {
+    package var readers: [Reader: Sent] {
         shared.withLock { shared in
             shared.entries.values.map(\.connection).filter(\.isDumping).reduce(into: shared.ended) { readers, connection in
                 readers[connection.reader, default: Sent()].add(connection)
@@ -225,7 +225,7 @@ final class ReplicaRegistry: Sendable {
     }
 
     /// Ends the dumps of these replicas, by their `server_uuid`.
-    func closeDumps(of uuids: Set<String>) {
+    package func closeDumps(of uuids: Set<String>) {
         guard !uuids.isEmpty else { return }
         let found = shared.withLock { Array($0.entries.values) }
             .filter { $0.connection.isDumping && uuids.contains($0.connection.serverUUID) }
@@ -235,14 +235,14 @@ final class ReplicaRegistry: Sendable {
     /// Ends the dumps that keep more of the purged log on the disk than they may.
     ///
     /// - Returns: their connections.
-    func closeDumps(holdingMoreThan maxBytes: UInt64) -> [Connection] {
+    package func closeDumps(holdingMoreThan maxBytes: UInt64) -> [Connection] {
         let stuck = shared.withLock { Array($0.entries.values) }.filter { $0.connection.place.map { $0.purgedBytes > maxBytes } ?? false }
         for entry in stuck { entry.close(.atOnce) }
         return stuck.map(\.connection)
     }
 
     /// Ends dumps that have lasted for `patience` and have sent everything.
-    func closeWaitingDumps(after patience: TimeAmount) {
+    package func closeWaitingDumps(after patience: TimeAmount) {
         let now = NIODeadline.now()
         let waiting = shared.withLock { Array($0.entries.values) }
             .filter { $0.connection.activity == .waiting && now - $0.connection.since >= patience }
@@ -250,7 +250,7 @@ final class ReplicaRegistry: Sendable {
     }
 
     /// Ends all connections, each after the transaction that it is being sent.
-    func closeAll() {
+    package func closeAll() {
         for entry in shared.withLock({ Array($0.entries.values) }) { entry.close(.afterTransaction) }
     }
 }

@@ -6,28 +6,28 @@ import Synchronization
 /// The replicas and other readers that this node has refused recently.
 ///
 /// Only the newest reason is kept for each. Readers are forgotten when they are served, and after ``maxAge``.
-final class Refusals: Sendable {
+package final class Refusals: Sendable {
     /// A refused reader, as far as its identity was known at that time.
-    struct Reader: Hashable, Sendable {
+    package struct Reader: Hashable, Sendable {
         /// Without the port, which is different each time.
-        var address: String
-        var user: String
+        package var address: String
+        package var user: String
         /// Nil if it was refused before it asked for a dump.
-        var serverID: UInt32?
-        var serverUUID = ""
+        package var serverID: UInt32?
+        package var serverUUID = ""
     }
 
-    struct Refusal: Hashable, Sendable {
-        var reader: Reader
+    package struct Refusal: Hashable, Sendable {
+        package var reader: Reader
         /// The host name that the replica reported; often empty.
-        var host: String
+        package var host: String
         /// Seconds since 1970.
-        var first: UInt64
-        var last: UInt64
-        var count: UInt64
+        package var first: UInt64
+        package var last: UInt64
+        package var count: UInt64
         /// MySQL's error number. The reader did not get it if its connection was closed without an error.
-        var code: UInt16
-        var reason: String
+        package var code: UInt16
+        package var reason: String
     }
 
     /// A name may be as long as a login packet.
@@ -48,7 +48,7 @@ final class Refusals: Sendable {
     ///   - clock: seconds since 1970.
     /// - Returns: whether this should be logged. A reader that tries again and again is refused for the same reason each time.
     @discardableResult
-    func note(
+    package func note(
         _ reader: Reader, host: String = "", code: ErrorCode, reason: String, at now: NIODeadline = .now(),
         clock: UInt64 = UnixTime.now.seconds
     ) -> Bool {
@@ -81,7 +81,7 @@ final class Refusals: Sendable {
     }
 
     /// The newest first.
-    func all(at now: NIODeadline = .now()) -> [Refusal] {
+    package func all(at now: NIODeadline = .now()) -> [Refusal] {
         entries.withLock { $0.values.filter { now - $0.time <= Self.maxAge } }.sorted { $0.time > $1.time }.map(\.refusal)
     }
 
@@ -100,7 +100,7 @@ final class Refusals: Sendable {
 
 extension Refusals.Reader {
     /// The reader of a connection that dumps.
-    init(_ connection: ReplicaRegistry.Connection) {
+    package init(_ connection: ReplicaRegistry.Connection) {
         self.init(
             address: HostPort(parsing: connection.address)?.host ?? connection.address, user: connection.user,
             serverID: connection.serverID, serverUUID: connection.serverUUID)

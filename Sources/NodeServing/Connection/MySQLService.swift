@@ -9,21 +9,21 @@ import NodeConsensus
 import Synchronization
 
 /// What all connections of the MySQL port share.
-final class MySQLService: Sendable {
-    let registry = ReplicaRegistry()
-    let refusals = Refusals()
+package final class MySQLService: Sendable {
+    package let registry = ReplicaRegistry()
+    package let refusals = Refusals()
     let committed: CommittedLog
     let catalog: SegmentCatalog
     let files: BinlogFiles
     let logger: Logger
-    let tls: Reloadable<NIOSSLContext>
+    package let tls: Reloadable<NIOSSLContext>
     let hostname: String
     let port: UInt16
-    let logins: Logins
+    package let logins: Logins
     private let started = NIODeadline.now()
     private let handshake: Mutex<ServerHandshake.Configuration?>
     /// Waits until this node has applied everything that is committed; false if the cluster cannot be asked.
-    typealias CatchUp = @Sendable (@escaping @Sendable (Bool) -> Void) -> Void
+    package typealias CatchUp = @Sendable (@escaping @Sendable (Bool) -> Void) -> Void
     private let catchUp = Mutex<CatchUp?>(nil)
     private struct Isolation {
         var isCutOff = false
@@ -38,7 +38,7 @@ final class MySQLService: Sendable {
     private static let maxShownStatementBytes = 1 << 10
 
     /// - Parameter handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
-    init(
+    package init(
         handshake: ServerHandshake.Configuration?, committed: CommittedLog, catalog: SegmentCatalog, tls: NIOSSLContext, hostname: String,
         port: UInt16, logins: Logins, logger: Logger
     ) {
@@ -56,14 +56,14 @@ final class MySQLService: Sendable {
         }
     }
 
-    func setHandshake(_ handshake: ServerHandshake.Configuration) { self.handshake.withLock { $0 = handshake } }
+    package func setHandshake(_ handshake: ServerHandshake.Configuration) { self.handshake.withLock { $0 = handshake } }
 
     /// Whether a user is a named consumer that cannot read compressed transactions.
     func expandsPayloads(for user: String) -> Bool {
         committed.snapshot.state.settings.consumers.contains { $0.name == user && $0.expandCompressed }
     }
 
-    func setCatchUp(_ catchUp: @escaping CatchUp) { self.catchUp.withLock { $0 = catchUp } }
+    package func setCatchUp(_ catchUp: @escaping CatchUp) { self.catchUp.withLock { $0 = catchUp } }
 
     /// Calls `completion`, on any thread, when this node has applied everything that is committed now; with false if the cluster cannot be
     /// asked.
@@ -73,7 +73,7 @@ final class MySQLService: Sendable {
     }
 
     /// Sets whether there has been no leader for a long time.
-    func setCutOff(_ isCutOff: Bool) { isolation.withLock { $0.isCutOff = isCutOff } }
+    package func setCutOff(_ isCutOff: Bool) { isolation.withLock { $0.isCutOff = isCutOff } }
 
     /// Whether a replica should ask another node: this one is cut off, and has nothing that the replica lacks.
     ///
@@ -137,7 +137,7 @@ final class MySQLService: Sendable {
 
     var uptimeSeconds: UInt64 { UInt64(max(0, (NIODeadline.now() - started).nanoseconds)) / 1_000_000_000 }
 
-    func setSource(_ source: @escaping @Sendable () -> SourceFacts?) { self.source.withLock { $0 = source } }
+    package func setSource(_ source: @escaping @Sendable () -> SourceFacts?) { self.source.withLock { $0 = source } }
 
     /// The server that the cluster reads from; nil if there is none.
     var currentSource: SourceFacts? { source.withLock { $0 }?() }

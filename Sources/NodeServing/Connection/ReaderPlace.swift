@@ -2,7 +2,7 @@ import Log
 import NIOCore
 
 /// The segment that a dump reads, and those whose events may still be on their way to the reader.
-struct ReaderPlace: Sendable {
+package struct ReaderPlace: Sendable {
     /// More than the buffers of two sockets hold.
     private static let maxUnreadBytes: UInt64 = 64 << 20
     /// After this time, a reader that accepts data at all has received the content of those buffers.
@@ -15,7 +15,7 @@ struct ReaderPlace: Sendable {
         var time: NIODeadline
     }
 
-    private(set) var segment: Segment
+    package private(set) var segment: Segment
     /// Whether the reader reports what it has received. If not, this is estimated from the time and the number of bytes.
     private let isAcknowledged: Bool
     private var departures: [Departure] = []
@@ -53,7 +53,7 @@ struct ReaderPlace: Sendable {
 
     /// The first index of the oldest segment that the reader needs if the connection breaks now. The reader may not have received everything that was
     /// written to the socket.
-    func neededIndex(at now: NIODeadline) -> UInt64 {
+    package func neededIndex(at now: NIODeadline) -> UInt64 {
         departures.first { !hasArrived($0, at: now) }?.firstIndex ?? segment.firstIndex
     }
 
