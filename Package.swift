@@ -107,11 +107,20 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .target(
+            name: "NodeFailover",
+            dependencies: [
+                "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodeUpstream", "Raft",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+            ],
+            swiftSettings: settings
+        ),
         .executableTarget(
             name: "kingbus-node",
             dependencies: [
-                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodePeers", "NodeServing",
-                "NodeUpstream", "Raft", "ToolArguments", argumentParser,
+                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers",
+                "NodeServing", "NodeUpstream", "Raft", "ToolArguments", argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -172,7 +181,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -193,7 +202,7 @@ let package = Package(
             name: "SimulationTests",
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeFailover",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -4,6 +4,7 @@ import Log
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeFailover
 import NodePeers
 import NodeServing
 import NodeUpstream

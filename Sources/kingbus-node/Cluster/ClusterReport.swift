@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import FoundationEssentials
 import NodeBase
+import NodeFailover
 
 /// What a node reports to the other members once a second, for their status.
 ///

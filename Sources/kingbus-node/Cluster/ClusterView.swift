@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import NIOCore
 import NodeConsensus
+import NodeFailover
 import NodePeers
 import Raft
 

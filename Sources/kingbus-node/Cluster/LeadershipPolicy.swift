@@ -4,6 +4,7 @@ import Log
 import Logging
 import NIOCore
 import NodeConsensus
+import NodeFailover
 import NodeUpstream
 import Raft
 import Synchronization

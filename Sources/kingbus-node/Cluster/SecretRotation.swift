@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeFailover
 import NodeServing
 import NodeUpstream
 

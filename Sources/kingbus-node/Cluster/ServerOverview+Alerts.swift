@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import MySQLClient
 import NodeBase
+import NodeFailover
 import NodeUpstream
 
 /// What is wrong with the registered servers. The list of alerts is empty only if each condition of the promise was seen to hold. So a

@@ -7,6 +7,7 @@ import NIOPosix
 import NIOSSL
 import NodeBase
 import NodeConsensus
+import NodeFailover
 import NodePeers
 import NodeServing
 import NodeUpstream

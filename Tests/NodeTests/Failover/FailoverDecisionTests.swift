@@ -2,6 +2,7 @@ import Common
 import MySQLClient
 import Testing
 
+@testable import NodeFailover
 @testable import kingbus_node
 
 /// What the leader does next, for each step of a failover.

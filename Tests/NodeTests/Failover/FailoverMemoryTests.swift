@@ -2,6 +2,7 @@ import Common
 import NIOCore
 import Testing
 
+@testable import NodeFailover
 @testable import kingbus_node
 
 /// What a leader remembers between two decisions.

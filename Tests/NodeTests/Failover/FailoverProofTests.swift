@@ -3,6 +3,7 @@ import MySQLClient
 import NIOCore
 import Testing
 
+@testable import NodeFailover
 @testable import kingbus_node
 
 /// Nothing is undone, promoted or opened without proof.

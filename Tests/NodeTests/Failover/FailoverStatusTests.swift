@@ -2,7 +2,7 @@ import Logging
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeFailover
 
 /// What a leader reports about its work at the registered servers.
 @Suite struct FailoverStatusTests {

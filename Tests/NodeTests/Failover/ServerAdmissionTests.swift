@@ -4,6 +4,7 @@ import MySQLClient
 import Testing
 
 @testable import NodeBase
+@testable import NodeFailover
 @testable import kingbus_node
 
 /// Which MySQL servers can be registered, and what may be cut from the binary log of one.

@@ -4,6 +4,7 @@ import MySQLClient
 import NIOCore
 import Testing
 
+@testable import NodeFailover
 @testable import kingbus_node
 
 /// The cluster is healthy only if each condition of the promise was seen to hold.

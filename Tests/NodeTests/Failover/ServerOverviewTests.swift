@@ -5,6 +5,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
+@testable import NodeFailover
 @testable import kingbus_node
 
 /// What is reported to people and load balancers about the registered servers.

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import kingbus_node
+@testable import NodeFailover
 
 /// What counts as a sign of life of a MySQL server.
 @Suite struct ServerWatchTests {

@@ -3,7 +3,7 @@ import MySQLClient
 import TestSupport
 import Testing
 
-@testable import kingbus_node
+@testable import NodeFailover
 
 @Suite struct SurplusUndoingTests {
     private static let envelope = EventEnvelope(serverID: 1, checksum: .crc32)

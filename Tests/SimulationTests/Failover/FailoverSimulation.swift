@@ -3,7 +3,7 @@ import MySQLClient
 import NIOCore
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeFailover
 
 /// One run of MySQL servers whose primary dies, is cut off and is changed on request, with the product's ``FailoverDecision``.
 ///

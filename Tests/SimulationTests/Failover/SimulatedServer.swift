@@ -1,7 +1,7 @@
 import Common
 import MySQLClient
 
-@testable import kingbus_node
+@testable import NodeFailover
 
 /// A MySQL server that can be the primary: its binlog, its rows, and the clients that wait for an ACK.
 final class SimulatedServer {

@@ -4,6 +4,7 @@ import HTTPTypes
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeFailover
 import ServiceLifecycle
 
 /// The change of the primary among the registered servers.

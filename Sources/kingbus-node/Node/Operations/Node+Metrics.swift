@@ -5,6 +5,7 @@ import MySQLClient
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeFailover
 import NodeServing
 import NodeUpstream
 

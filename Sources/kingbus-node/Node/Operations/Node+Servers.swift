@@ -6,6 +6,7 @@ import MySQLClient
 import NIOCore
 import NodeBase
 import NodeConsensus
+import NodeFailover
 import NodeUpstream
 
 /// The registered MySQL servers.

@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import MySQLClient
 import NodeBase
+import NodeFailover
 
 /// Decides whether a MySQL server can be registered.
 ///

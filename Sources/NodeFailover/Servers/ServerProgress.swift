@@ -7,14 +7,14 @@ import NodeUpstream
 /// without a clock.
 ///
 /// `Seconds_Behind_Source` does not show this. It is 0 while a replica gets nothing, or drops what it gets.
-struct ServerProgress: Hashable, Sendable {
+package struct ServerProgress: Hashable, Sendable {
     /// The time for which something must last before it counts, in seconds.
     static let stuckSeconds: UInt64 = 5
 
     /// For how long it has lacked a transaction of the log, in seconds. Its lag is at least that.
-    private(set) var behindSeconds: UInt64 = 0
+    package private(set) var behindSeconds: UInt64 = 0
     /// For how long it has applied none of the transactions that it lacked first, in seconds.
-    private(set) var stalledSeconds: UInt64 = 0
+    package private(set) var stalledSeconds: UInt64 = 0
     /// Transactions that it has left out, although it has applied later ones. If it got them now, they would overwrite newer rows.
     private(set) var gap = GTIDSet()
     /// For how long a commit has been under way, in seconds.
@@ -32,7 +32,7 @@ struct ServerProgress: Hashable, Sendable {
     private var ownedSince = NIODeadline.uptimeNanoseconds(0)
     private var lockedSince: NIODeadline?
 
-    init() {}
+    package init() {}
 
     /// Takes in the next answer.
     ///
@@ -63,12 +63,12 @@ struct ServerProgress: Hashable, Sendable {
     /// How old the server's data is, in seconds; nil if that is not known.
     ///
     /// - Parameter log: every committed transaction.
-    func lagSeconds(of facts: ServerFacts, behind log: GTIDSet) -> UInt64? {
+    package func lagSeconds(of facts: ServerFacts, behind log: GTIDSet) -> UInt64? {
         log.isSubset(of: facts.executed) ? 0 : facts.channel?.lagSeconds.map { max($0, behindSeconds) }
     }
 
     /// Why the commits of clients do not end there, as a clause; nil if they do.
-    var reasonForWaiting: String? {
+    package var reasonForWaiting: String? {
         if commitSeconds >= Self.stuckSeconds { return "a commit has not ended for \(commitSeconds) s" }
         return lockSeconds >= Self.stuckSeconds ? "a global read lock has been held for \(lockSeconds) s" : nil
     }

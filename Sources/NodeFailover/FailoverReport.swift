@@ -1,30 +1,30 @@
 /// What a node knows about the registered MySQL servers.
-struct FailoverReport: Codable, Hashable, Sendable {
+package struct FailoverReport: Codable, Hashable, Sendable {
     /// What the primary's last answer to the node shows.
-    struct Primary: Codable, Hashable, Sendable {
-        var name: String
+    package struct Primary: Codable, Hashable, Sendable {
+        package var name: String
         /// How old the answer is.
-        var ageSeconds: Double
+        package var ageSeconds: Double
         /// Why its commits may not have waited for the cluster; nil if there is no reason.
-        var doubt: String?
+        package var doubt: String?
         /// The GTID set that it had executed and the node's log lacks. The log of a follower may only be behind.
-        var unstored: String
+        package var unstored: String
         /// Whether the answer is recent, and shows that clients can commit there.
-        var isWritable: Bool
+        package var isWritable: Bool
     }
 
     /// The names of the servers that give it no sign of life.
-    var silent: [String]
+    package var silent: [String]
     /// From a leader: what the change of the primary waits for; empty if nothing has to be done.
-    var waitsFor: String
+    package var waitsFor: String
     /// From a leader: what could not be done, by the server's name.
-    var problems: [String: String]
+    package var problems: [String: String]
     /// How long ago each server gave the node its last sign of life, in seconds.
-    var quietSeconds: [String: Double]?
+    package var quietSeconds: [String: Double]?
     /// Nil if the primary has never answered the node. Release 0.4.0 does not report it.
-    var primary: Primary?
+    package var primary: Primary?
 
-    init(
+    package init(
         silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
         primary: Primary? = nil
     ) {

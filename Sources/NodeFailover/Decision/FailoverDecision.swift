@@ -12,31 +12,31 @@ import NodeUpstream
 ///
 /// Everything that must survive a change of the leader is in ``FailoverSettings``. So a new leader gets the same answer, and repeats at most one
 /// task at each server.
-struct FailoverDecision {
+package struct FailoverDecision {
     /// What the leader knows.
-    struct View: Sendable {
-        var settings: FailoverSettings
+    package struct View: Sendable {
+        package var settings: FailoverSettings
         /// Every committed transaction.
-        var log: GTIDSet
+        package var log: GTIDSet
         /// The transactions that the next primary must have. This leaves out transactions that the cluster never got, and those whose loss a person
         /// has accepted.
-        var required: GTIDSet
+        package var required: GTIDSet
         /// The last answer of each server that answers, if it is newer than the last task at that server. In ``PrimaryStep/Step/closed`` and later
         /// steps the log no longer grows, so that answers can be compared with it.
-        var facts: [String: ServerFacts] = [:]
+        package var facts: [String: ServerFacts] = [:]
         /// What the answers of each server have shown over time.
-        var progress: [String: ServerProgress] = [:]
+        package var progress: [String: ServerProgress] = [:]
         /// The `server_id` of each server in its last answer, however old.
-        var serverIDs: [String: UInt32] = [:]
+        package var serverIDs: [String: UInt32] = [:]
         /// Whether a majority of the voters gets no answer from the primary, and no voter that can be reached gets one.
-        var isPrimarySilent = false
+        package var isPrimarySilent = false
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
-        var doubt: String?
+        package var doubt: String?
         /// Whether the cluster pulls from the primary at the moment.
         var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
-        var isBarred = false
+        package var isBarred = false
         /// Whether this leader has written the current step itself.
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.
@@ -54,7 +54,7 @@ struct FailoverDecision {
         /// The address at which replicas connect to this node.
         var address: HostPort?
         /// Seconds since 1970.
-        var now: UInt64 = 0
+        package var now: UInt64 = 0
     }
 
     /// What tasks have shown about the transactions that only one server has.
@@ -74,7 +74,7 @@ struct FailoverDecision {
     }
 
     /// A step for the log.
-    enum Change: Hashable, Sendable {
+    package enum Change: Hashable, Sendable {
         case keep
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
@@ -86,7 +86,7 @@ struct FailoverDecision {
 
         /// - Parameter epoch: the epoch of the view that led to this change.
         /// - Returns: false if the settings have changed since, so that it no longer fits.
-        func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
+        package func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
             guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
             switch self {
             case .keep: return settings.keepPrimary(at: now)
@@ -122,9 +122,9 @@ struct FailoverDecision {
 
     let view: View
     /// ``View/facts``, without those of servers that Kingbus must not change.
-    let facts: [String: ServerFacts]
+    package let facts: [String: ServerFacts]
 
-    init(_ view: View) {
+    package init(_ view: View) {
         self.view = view
         facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil }
     }
@@ -193,7 +193,7 @@ struct FailoverDecision {
     }
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
-    var reasonNotToReplace: String? {
+    package var reasonNotToReplace: String? {
         if !view.settings.isAutomatic { return "automatic failover is off" }
         guard view.settings.mayChangeAutomatically(at: view.now) else {
             return "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so a person has to decide"
@@ -217,7 +217,7 @@ struct FailoverDecision {
     }
 
     /// Whether clients may use a writable replica as their primary. Then it is not for Kingbus to end their writes.
-    func isPromotedByHand(_ name: String) -> Bool {
+    package func isPromotedByHand(_ name: String) -> Bool {
         facts[name].map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
     }
 
@@ -339,7 +339,7 @@ extension UpstreamSettings {
 
 extension RegisteredServer {
     /// Why Kingbus must change nothing at the server that has given this answer, as a clause; nil if it may.
-    func reasonToLeaveAlone(_ facts: ServerFacts) -> String? {
+    package func reasonToLeaveAlone(_ facts: ServerFacts) -> String? {
         guard facts.serverUUID == serverUUID else {
             return "it has the server_uuid \(facts.serverUUID), and was registered with \(serverUUID)"
         }

@@ -1,7 +1,7 @@
 import Common
 
 /// What the members of the cluster have seen of the primary. The leader does not rely on its own connection alone.
-protocol PrimaryWitnesses: Sendable {
+package protocol PrimaryWitnesses: Sendable {
     /// Whether a majority of the voters gets no sign of life from a server, and no voter that can be reached gets one.
     func isSilent(_ server: String) -> Bool
 

@@ -15,12 +15,12 @@ struct ServerTarget: Sendable {
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.
-final class ServerWatch: Sendable {
-    struct Answer: Sendable {
-        var facts: ServerFacts
+package final class ServerWatch: Sendable {
+    package struct Answer: Sendable {
+        package var facts: ServerFacts
         /// When the question was sent.
         var askedAt: NIODeadline
-        var progress = ServerProgress()
+        package var progress = ServerProgress()
     }
 
     private struct State {
@@ -43,13 +43,13 @@ final class ServerWatch: Sendable {
     private var watchers: [String: ServerWatcher] { state.withLock { $0.watchers } }
 
     /// The last answer of each server that has answered within the last three seconds, by name.
-    var answers: [String: Answer] { watchers.compactMapValues(\.answer) }
+    package var answers: [String: Answer] { watchers.compactMapValues(\.answer) }
 
     /// The last answer of each server that has ever answered this node, however old.
-    var lastAnswers: [String: Answer] { watchers.compactMapValues(\.lastAnswer) }
+    package var lastAnswers: [String: Answer] { watchers.compactMapValues(\.lastAnswer) }
 
     /// Why a new login fails, for each server that is alive.
-    var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
+    package var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
 
     /// Servers that have given no sign of life for three seconds. An error message from MySQL is a sign of life. An open port alone is not.
     var silent: Set<String> { Set(watchers.filter { $0.value.isSilent }.keys) }

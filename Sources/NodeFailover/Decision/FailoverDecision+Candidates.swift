@@ -6,10 +6,10 @@ import NodeUpstream
 /// Which servers can become the primary, and in which order.
 extension FailoverDecision {
     /// A candidate is near if its lag is at most this, in seconds.
-    static let nearSeconds: UInt64 = 10
+    package static let nearSeconds: UInt64 = 10
 
     /// Servers that can become the primary, the best one first.
-    func candidates(besides excluded: Set<String>) -> [String] {
+    package func candidates(besides excluded: Set<String>) -> [String] {
         let oldest = facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
         return view.settings.servers
             .filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil }
@@ -34,14 +34,14 @@ extension FailoverDecision {
     }
 
     /// Whether a server has everything, or can be expected to have it within seconds.
-    func isNear(_ name: String) -> Bool {
+    package func isNear(_ name: String) -> Bool {
         guard let facts = facts[name] else { return false }
         let lag = max(view.progress[name]?.behindSeconds ?? 0, facts.channel?.lagSeconds ?? 0)
         return lag <= Self.nearSeconds || view.required.isSubset(of: facts.executed)
     }
 
     /// The name of another server with the same `server_id`; nil if there is none.
-    func twin(of name: String) -> String? {
+    package func twin(of name: String) -> String? {
         guard let id = view.serverIDs[name] else { return nil }
         return view.settings.servers.first { $0.name != name && view.serverIDs[$0.name] == id }?.name
     }
@@ -50,7 +50,7 @@ extension FailoverDecision {
     /// the cluster first.
     ///
     /// - Parameter isNamed: whether a person names it with `failover --force`.
-    func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
+    package func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         if let reason = reasonNotToOpen(server, isNamed: isNamed) { return reason }
         guard let facts = facts[server.name], !isAdopted(server, facts, isNamed: isNamed) else { return nil }
         guard server.standing == .member || !facts.isOpen else { return Self.notBack }

@@ -8,10 +8,10 @@ extension ServerFacts {
 
     /// Whether Kingbus has not opened it for writes since its start. If a person made it read-only after that, its commits still wait for ACKs, and
     /// this is false.
-    var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
+    package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
 
     /// Why commits that it reports to its clients can be lost, if it is the primary.
-    var weaknesses: [String] {
+    package var weaknesses: [String] {
         var weaknesses: [String] = []
         if !isReadOnly, !waitsForACK { weaknesses.append("semi-synchronous replication is off, so commits do not wait for the cluster") }
         weaknesses += wrongSemiSyncSettings.map(\.problem)
@@ -22,12 +22,12 @@ extension ServerFacts {
         return weaknesses
     }
 
-    var wrongSemiSyncSettings: [Finding] {
+    package var wrongSemiSyncSettings: [Finding] {
         findings(for: .primary, .restored).filter { finding in Requirement.semiSyncSettings.contains { $0.name == finding.requirement } }
     }
 
     /// What keeps it from being the primary, whatever transactions it has.
-    var obstacles: [Finding] { findings(for: .primary, .obstacle) }
+    package var obstacles: [Finding] { findings(for: .primary, .obstacle) }
 
     /// The settings with which it stores the GTIDs of transactions whose changes it leaves out.
     var filters: [Finding] { obstacles.filter(\.cure.needsCopy) }
@@ -35,7 +35,7 @@ extension ServerFacts {
     // MARK: - The next start
 
     /// Whether it is not known to start writable.
-    var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
+    package var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
 
     /// Whether it is not known to start writable, replicating, or waiting for ACKs. A primary must do none of this before Kingbus has checked it.
     var startsClosed: Bool {

@@ -16,7 +16,7 @@ import Synchronization
 ///
 /// ``FailoverDecision`` decides on one thread, which also writes the steps to the log. Each task has a thread of its own, so that a slow server never
 /// delays the decisions about another one.
-final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; only the thread uses `memory`.
+package final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; only the thread uses `memory`.
     private struct Shared {
         var isStopped = false
         var isWoken = false
@@ -45,7 +45,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     private let upstream: Upstream
     private let sealer: Sealer
     /// Asks the servers for their state, and keeps the last answers.
-    let watch: ServerWatch
+    package let watch: ServerWatch
     private let tools: ServerTools
     /// The address at which replicas connect to this node.
     private let address: HostPort?
@@ -59,7 +59,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     private var memoryTerm: UInt64?
     private var thread: WorkerThread?
 
-    init(consensus: Consensus, upstream: Upstream, sealer: Sealer, address: HostPort?, logger: Logger) {
+    package init(consensus: Consensus, upstream: Upstream, sealer: Sealer, address: HostPort?, logger: Logger) {
         self.consensus = consensus
         committed = consensus.committed
         self.upstream = upstream
@@ -79,7 +79,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     }
 
     /// What this node reports to the others.
-    var report: FailoverReport {
+    package var report: FailoverReport {
         let status = monitor.locked { shared.status }
         return FailoverReport(
             silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds,
@@ -101,15 +101,15 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     private var openPrimary: String? { committed.snapshot.state.settings.failover.openPrimary?.name }
 
     /// Whether commits at the primary wait for an ACK, according to its last answer to this node.
-    var isAwaited: Bool { openPrimary.flatMap { watch.lastAnswers[$0] }?.facts.waitsForACK ?? false }
+    package var isAwaited: Bool { openPrimary.flatMap { watch.lastAnswers[$0] }?.facts.waitsForACK ?? false }
 
     /// The name of the primary if it gives this node no sign of life; otherwise nil.
-    var silentPrimary: String? { openPrimary.flatMap { watch.silent.contains($0) ? $0 : nil } }
+    package var silentPrimary: String? { openPrimary.flatMap { watch.silent.contains($0) ? $0 : nil } }
 
     /// - Parameters:
     ///   - cluster: returns what the members report.
     ///   - onChange: called on any thread if ``report`` may have changed.
-    func start(cluster: @escaping @Sendable () -> any PrimaryWitnesses, onChange: @escaping @Sendable () -> Void) {
+    package func start(cluster: @escaping @Sendable () -> any PrimaryWitnesses, onChange: @escaping @Sendable () -> Void) {
         self.cluster = cluster
         self.onChange = onChange
         settingsChanged(committed.snapshot.state.settings.failover)
@@ -121,7 +121,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     }
 
     /// Returns once the thread has ended. A task at a server is interrupted, and the next leader repeats it.
-    func stop() {
+    package func stop() {
         monitor.locked {
             shared.isStopped = true
             monitor.changed()
@@ -141,7 +141,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
         }
     }
 
-    func settingsChanged(_ settings: FailoverSettings) {
+    package func settingsChanged(_ settings: FailoverSettings) {
         watch.setServers(settings.servers.compactMap(target))
         wake()
     }
@@ -224,7 +224,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     }
 
     /// The current view, without ``FailoverMemory``, which belongs to the thread. Any thread may call this function.
-    func view() -> FailoverDecision.View {
+    package func view() -> FailoverDecision.View {
         // Read the answers before the log. Otherwise a transaction that arrives in between would look like a surplus.
         let answers = watch.answers
         let state = committed.snapshot.state
@@ -290,7 +290,7 @@ final class Failover: @unchecked Sendable {  // `monitor` protects `shared`; onl
     ///
     /// - Parameter change: returns false if it no longer fits.
     /// - Throws: ``ClusterSettings/LevelError`` if some members cannot read it.
-    func request(_ change: @escaping @Sendable (inout ClusterSettings) -> Bool) async throws -> Consensus.Outcome {
+    package func request(_ change: @escaping @Sendable (inout ClusterSettings) -> Bool) async throws -> Consensus.Outcome {
         let promise = consensus.makeOutcomePromise()
         consensus.loop.execute { [self, origin = ChangeOrigin.current] in
             ChangeOrigin.$current.withValue(origin) {

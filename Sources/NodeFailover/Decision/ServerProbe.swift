@@ -4,21 +4,21 @@ import NodeUpstream
 
 /// Decides whether load balancers should send clients to a registered server. A node uses its own log and the server's last answer, so this also
 /// works without a leader.
-struct ServerProbe: Sendable {
+package struct ServerProbe: Sendable {
     var settings: FailoverSettings
     /// Every committed transaction.
     var log: GTIDSet
     /// The server's last answer; nil if it does not answer this node.
     var answer: ServerWatch.Answer?
 
-    init(settings: FailoverSettings, log: GTIDSet, answer: ServerWatch.Answer? = nil) {
+    package init(settings: FailoverSettings, log: GTIDSet, answer: ServerWatch.Answer? = nil) {
         self.settings = settings
         self.log = log
         self.answer = answer
     }
 
     /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is broken.
-    func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
+    package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
         guard let answer else { return isWritableForOthers() ? nil : "it does not answer" }
@@ -26,7 +26,7 @@ struct ServerProbe: Sendable {
     }
 
     /// - Parameter maxLag: in seconds; nil for any.
-    func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {
+    package func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         // Its tables may have rows that no other server has. A replica with a filter is held, too, and its clients may rely on it.

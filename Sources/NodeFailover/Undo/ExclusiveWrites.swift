@@ -8,9 +8,9 @@ import Common
 /// The former values of these two variables are noted in a comment at the beginning of `init_connect`. A table could not be written before
 /// `super_read_only` is off. The comment is set by the statement that changes the variables, and a restart of the server resets all three. So the
 /// next leader can always restore them. MySQL runs `init_connect` only for ordinary clients, which cannot connect meanwhile.
-struct ExclusiveWrites {
+package struct ExclusiveWrites {
     /// The former values, as they are noted on the server.
-    struct Note: Hashable {
+    package struct Note: Hashable {
         /// ON, OFF or DISABLED.
         var eventScheduler: String
         var isTransactionReadOnly: Bool
@@ -20,7 +20,7 @@ struct ExclusiveWrites {
         }
 
         /// The note at the beginning of a value of `init_connect`; nil if there is none.
-        static func find(in initConnect: String) -> Note? {
+        package static func find(in initConnect: String) -> Note? {
             let all = ["ON", "OFF", "DISABLED"].flatMap { state in
                 [false, true].map { Note(eventScheduler: state, isTransactionReadOnly: $0) }
             }
