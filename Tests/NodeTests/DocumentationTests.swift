@@ -43,7 +43,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json", "Sources/kingbus-node/Admin/Page/page.js",
+        "packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json", "Sources/NodeAdmin/Page/page.js",
     ])
     func `rules, dashboard and live page use metrics that exist`(file: String) throws {
         let metrics = try Self.metrics()

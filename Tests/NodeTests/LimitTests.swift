@@ -6,6 +6,7 @@ import HummingbirdTesting
 import NIOCore
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeServing
 @testable import kingbus_node
@@ -23,7 +24,7 @@ import Testing
         let sql = "Common/SQL/SQLLimits"
         let session = "NodeServing/SQL/SessionVariables"
         let prepared = "NodeServing/SQL/PreparedStatements"
-        let http = "kingbus-node/Admin/AdminServer"
+        let http = "NodeAdmin/AdminServer"
         let operations = "kingbus-node/Node/Operations"
         let failover = "Common/ClusterState/FailoverSettings"
         return [

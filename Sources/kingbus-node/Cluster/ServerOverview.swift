@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import MySQLClient
+import NodeAdmin
 import NodeFailover
 
 /// The registered MySQL servers as one node sees them: from its own log, its own questions to the servers, and the members' reports.

@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import Logging
 import NIOCore
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import Raft

@@ -1,5 +1,6 @@
 import Common
 import NIOSSL
+import NodeAdmin
 import NodeBase
 import NodePeers
 

@@ -1,5 +1,6 @@
 import Logging
 import NIOSSL
+import NodeAdmin
 import NodeBase
 import NodePeers
 import NodeServing

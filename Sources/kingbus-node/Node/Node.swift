@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodeFailover

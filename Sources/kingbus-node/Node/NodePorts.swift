@@ -1,6 +1,7 @@
 import Common
 import Logging
 import NIOPosix
+import NodeAdmin
 import NodeBase
 import NodeServing
 

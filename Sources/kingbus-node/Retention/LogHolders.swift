@@ -1,5 +1,6 @@
 import Common
 import HTTPTypes
+import NodeAdmin
 import NodeConsensus
 import Raft
 

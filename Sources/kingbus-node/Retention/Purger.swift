@@ -5,6 +5,7 @@ import Log
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodePeers

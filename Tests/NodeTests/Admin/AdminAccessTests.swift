@@ -2,8 +2,8 @@ import Common
 import Hummingbird
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
 
 @Suite struct AdminAccessTests {
     private let both = AdminTokens(full: AdminFixture.fullToken, read: AdminFixture.readToken)

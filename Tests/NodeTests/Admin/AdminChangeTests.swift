@@ -5,8 +5,8 @@ import NIOCore
 import Synchronization
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
 
 @Suite struct AdminChangeTests {
     @Test func `the upstream is set, started and stopped`() async throws {

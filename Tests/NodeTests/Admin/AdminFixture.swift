@@ -7,6 +7,7 @@ import Logging
 import NIOCore
 import Synchronization
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import kingbus_node
 

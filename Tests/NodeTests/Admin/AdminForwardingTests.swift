@@ -4,8 +4,8 @@ import NIOCore
 import Synchronization
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
 
 @Suite struct AdminForwardingTests {
     private static let changes: [(HTTPRequest.Method, String, String)] = [

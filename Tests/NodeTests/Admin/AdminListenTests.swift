@@ -7,8 +7,8 @@ import NIOPosix
 import NIOSSL
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
 
 @Suite struct AdminListenTests {
     @Test func `a request with a foreign host name is refused, but a probe is not`() async throws {

@@ -4,8 +4,8 @@ import Foundation
 import Hummingbird
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
 
 @Suite struct AdminOpenAPITests {
     private typealias Object = [String: Any]

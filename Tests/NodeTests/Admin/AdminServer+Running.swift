@@ -3,7 +3,7 @@ import Logging
 import ServiceLifecycle
 import Testing
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 extension AdminServer {
     /// Runs the server until the closure ends, and then lets it shut down gracefully.

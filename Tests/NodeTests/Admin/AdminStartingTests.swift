@@ -3,8 +3,8 @@ import Hummingbird
 import HummingbirdTesting
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
 
 /// The admin port before the node runs.
 @Suite struct AdminStartingTests {

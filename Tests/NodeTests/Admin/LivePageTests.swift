@@ -2,7 +2,7 @@ import Foundation
 import Hummingbird
 import Testing
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 /// `GET /`.
 @Suite struct LivePageTests {

@@ -1,7 +1,7 @@
 import Log
 import Testing
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 @Suite struct MetricsWriterTests {
     @Test func `samples of one name are grouped under one heading`() {

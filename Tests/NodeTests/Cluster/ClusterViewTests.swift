@@ -3,6 +3,7 @@ import Common
 import NIOCore
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeFailover
 @testable import kingbus_node
 

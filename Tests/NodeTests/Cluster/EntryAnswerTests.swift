@@ -4,6 +4,7 @@ import Hummingbird
 import Log
 import Testing
 
+@testable import NodeAdmin
 @testable import kingbus_node
 
 @Suite struct EntryAnswerTests {

@@ -3,6 +3,7 @@ import Common
 import Hummingbird
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeConsensus
 @testable import NodePeers
 @testable import kingbus_node

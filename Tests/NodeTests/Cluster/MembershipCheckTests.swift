@@ -1,5 +1,6 @@
 import Testing
 
+@testable import NodeAdmin
 @testable import kingbus_node
 
 @Suite struct MembershipCheckTests {

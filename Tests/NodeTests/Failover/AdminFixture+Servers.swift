@@ -1,7 +1,7 @@
 import ClusterAPI
 import Hummingbird
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 /// The registered servers of the made-up node: db1 is the primary, and every other one a replica that is 5 seconds behind.
 extension AdminFixture {

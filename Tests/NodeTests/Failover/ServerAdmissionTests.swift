@@ -3,6 +3,7 @@ import Common
 import MySQLClient
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeFailover
 @testable import kingbus_node

@@ -4,6 +4,7 @@ import MySQLClient
 import NIOCore
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeFailover
 @testable import kingbus_node

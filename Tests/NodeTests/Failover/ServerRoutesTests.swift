@@ -3,7 +3,7 @@ import Foundation
 import Hummingbird
 import Testing
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 /// The HTTP API of the registered MySQL servers.
 @Suite struct ServerRoutesTests {

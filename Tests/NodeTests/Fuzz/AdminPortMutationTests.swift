@@ -2,10 +2,10 @@ import Common
 import Foundation
 import NIOPosix
 import ServiceLifecycle
-import Testing
 import TestSupport
+import Testing
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 /// Mutations of recorded sessions of the admin port, over real connections to a server. Nothing traps, every answer is HTTP, no answer reports an
 /// internal error, and every connection ends.

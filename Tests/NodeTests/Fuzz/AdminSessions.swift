@@ -1,7 +1,7 @@
 import Hummingbird
 import TestSupport
 
-@testable import kingbus_node
+@testable import NodeAdmin
 
 /// Requests as clients of the admin port send them, byte for byte.
 struct AdminSessions {

@@ -2,6 +2,7 @@ import ClusterAPI
 import NIOCore
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeServing
 @testable import kingbus_node
 

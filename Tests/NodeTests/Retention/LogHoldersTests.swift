@@ -4,6 +4,7 @@ import NIOCore
 import Raft
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeConsensus
 @testable import kingbus_node
 

@@ -5,6 +5,7 @@ import Logging
 import Synchronization
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeServing
 @testable import kingbus_node

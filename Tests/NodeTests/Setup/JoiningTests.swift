@@ -5,6 +5,7 @@ import Hummingbird
 import NIOSSL
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import kingbus_node
 

@@ -1,6 +1,7 @@
 import Common
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeUpstream
 @testable import kingbus_node
 

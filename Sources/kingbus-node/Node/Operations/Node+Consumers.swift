@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import Log
+import NodeAdmin
 import NodeConsensus
 
 /// Named consumers: readers for which the log is kept while they are disconnected.

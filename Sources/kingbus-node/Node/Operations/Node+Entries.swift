@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import Log
 import NIOPosix
+import NodeAdmin
 import NodeConsensus
 
 extension Node {

@@ -4,6 +4,7 @@ import HTTPTypes
 import Log
 import Logging
 import NIOCore
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import Raft

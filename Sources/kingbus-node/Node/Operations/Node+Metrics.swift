@@ -3,6 +3,7 @@ import Common
 import Log
 import MySQLClient
 import NIOCore
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodeFailover

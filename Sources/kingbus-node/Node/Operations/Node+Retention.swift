@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import NodeAdmin
 import NodeConsensus
 
 /// How much of the log is kept, and for how long.

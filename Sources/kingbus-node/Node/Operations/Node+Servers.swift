@@ -4,6 +4,7 @@ import HTTPTypes
 import Logging
 import MySQLClient
 import NIOCore
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodeFailover

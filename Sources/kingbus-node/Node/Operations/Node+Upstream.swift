@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import NIOCore
+import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodeUpstream

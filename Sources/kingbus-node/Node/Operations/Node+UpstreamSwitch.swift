@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import NodeAdmin
 import NodeConsensus
 import NodeUpstream
 

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import MySQLClient
+import NodeAdmin
 import NodeBase
 import NodeFailover
 

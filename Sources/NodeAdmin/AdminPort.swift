@@ -7,17 +7,17 @@ import ServiceLifecycle
 ///     // Now make the node.
 ///     port.server.serve(backend)
 ///     try await ServiceGroup(services: [port], logger: logger).run()
-struct AdminPort: Service {
-    let server: AdminServer
+package struct AdminPort: Service {
+    package let server: AdminServer
     /// The address that it listens on.
-    let address: HostPort
+    package let address: HostPort
     private let group: ServiceGroup
     private let end: Task<Void, any Error>
 
     /// Starts the server, and returns once its port is open.
     ///
     /// - Throws: ``SetupError`` if the port cannot be opened.
-    static func open(_ server: AdminServer) async throws -> AdminPort {
+    package static func open(_ server: AdminServer) async throws -> AdminPort {
         let (addresses, continuation) = AsyncStream.makeStream(of: HostPort.self)
         var server = server
         server.onListening = { continuation.yield($0) }
@@ -32,7 +32,7 @@ struct AdminPort: Service {
     }
 
     /// Waits for the end of the server. The server shuts down when the service group that runs this method does.
-    func run() async throws {
+    package func run() async throws {
         try await withTaskCancellationHandler {
             try await withGracefulShutdownHandler {
                 try await end.value

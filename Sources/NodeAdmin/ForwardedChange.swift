@@ -8,16 +8,16 @@ import NodeBase
 /// A change that a follower passes on to the leader.
 ///
 /// As bytes: `change METHOD PATH ORIGIN`, a newline, and the body. The origin is JSON in Base64. It may be left out, as release 0.3.0 does.
-struct ForwardedChange: Hashable, Sendable {
+package struct ForwardedChange: Hashable, Sendable {
     private static let verb = "change"
     /// The longest first line that is accepted.
     static let maxLineBytes = 8 << 10
 
-    var method: HTTPRequest.Method
+    package var method: HTTPRequest.Method
     /// As in the request, with percent signs.
-    var path: String
+    package var path: String
     var body: ByteBuffer
-    var origin: ChangeOrigin?
+    package var origin: ChangeOrigin?
 
     init(method: HTTPRequest.Method, path: String, body: ByteBuffer, origin: ChangeOrigin? = nil) {
         self.method = method
@@ -27,7 +27,7 @@ struct ForwardedChange: Hashable, Sendable {
     }
 
     /// - Throws: if the bytes are not a change.
-    init(decoding bytes: [UInt8]) throws(CodecError) {
+    package init(decoding bytes: [UInt8]) throws(CodecError) {
         let (line, body) = try FramedText.split(bytes, maxLineBytes: Self.maxLineBytes)
         let words = line.split(separator: " ", omittingEmptySubsequences: false)
         guard words.count == 3 || words.count == 4, words[0] == Self.verb, let method = HTTPRequest.Method(String(words[1])),
@@ -41,20 +41,20 @@ struct ForwardedChange: Hashable, Sendable {
             origin: origin.flatMap { try? JSON.decode(ChangeOrigin.self, from: Array($0)) })
     }
 
-    func encoded() -> [UInt8] {
+    package func encoded() -> [UInt8] {
         let origin = origin.flatMap { try? JSON.encode($0) }.map { " " + Data($0).base64EncodedString() }
         return FramedText.joined("\(Self.verb) \(method.rawValue) \(path)\(origin ?? "")", body)
     }
 }
 
 /// The leader's answer to a change, on its way back to the follower. As bytes: the status code, a newline, and the body.
-enum ForwardedAnswer {
+package enum ForwardedAnswer {
     private static let maxLineBytes = 16
 
-    static func encode(_ answer: AdminAnswer) -> [UInt8] { FramedText.joined("\(answer.status.code)", answer.body) }
+    package static func encode(_ answer: AdminAnswer) -> [UInt8] { FramedText.joined("\(answer.status.code)", answer.body) }
 
     /// - Throws: if the bytes are not an answer.
-    static func decode(_ bytes: [UInt8]) throws(CodecError) -> AdminAnswer {
+    package static func decode(_ bytes: [UInt8]) throws(CodecError) -> AdminAnswer {
         let (line, body) = try FramedText.split(bytes, maxLineBytes: maxLineBytes)
         guard let code = Int(line), (200...599).contains(code) else { throw CodecError(.invalid, at: 0, "not a status") }
         return AdminAnswer(status: HTTPResponse.Status(code: code), contentType: AdminAnswer.jsonType, body: body)

@@ -4,7 +4,7 @@ import Hummingbird
 import NodeBase
 
 /// Serves the routes at their paths. Every other path and method gets an error in JSON.
-enum AdminRouter {
+package enum AdminRouter {
     private static let methods: [HTTPRequest.Method] = [.get, .head, .post, .put, .patch, .delete, .options, .trace, .connect]
 
     static func responder(backend: any AdminBackend, access: AccessMiddleware) -> some HTTPResponder<AdminContext> {
@@ -52,7 +52,7 @@ enum AdminRouter {
     /// Carries out a change that another node has passed on. That node has checked the token. The change is not passed on again.
     ///
     /// A node of an older release does not say where the change comes from.
-    static func perform(_ change: ForwardedChange, backend: any AdminBackend) async -> AdminAnswer {
+    package static func perform(_ change: ForwardedChange, backend: any AdminBackend) async -> AdminAnswer {
         do throws(AdminError) {
             guard change.body.readableBytes <= AdminLimits.maxBodyBytes else { throw JSONBody.tooLarge }
             for route in AdminRoutes.all(backend) where route.method == change.method && route.method != .get {
@@ -70,17 +70,17 @@ enum AdminRouter {
 }
 
 /// A path of the API, as `/v1/members/{name}`.
-struct AdminPath: Hashable, Sendable {
+package struct AdminPath: Hashable, Sendable {
     /// The texts between the slashes. A parameter is in braces.
     private let parts: [Substring]
 
-    init(_ template: String) { parts = template.split(separator: "/") }
+    package init(_ template: String) { parts = template.split(separator: "/") }
 
     /// The names of the parameters, in the order of the path.
     var names: [String] { parts.filter { $0.first == "{" }.map { String($0.dropFirst().dropLast()) } }
 
     /// The parameters of a request's path by their names, with percent signs decoded; nil if it is another path.
-    func parameters(in path: String) -> [String: String]? {
+    package func parameters(in path: String) -> [String: String]? {
         let found = path.split(separator: "/")
         guard found.count == parts.count else { return nil }
         var parameters: [String: String] = [:]

@@ -9,18 +9,18 @@ import NodeBase
 /// ```swift
 /// throw AdminError(.conflict, code: "version_mismatch", message: "the upstream is at version 4, not 3", hint: "read it again")
 /// ```
-struct AdminError: Error, Hashable, Sendable {
+package struct AdminError: Error, Hashable, Sendable {
     var status: HTTPResponse.Status
     /// For programs, in snake case; does not change between releases.
-    var code: String
+    package var code: String
     /// For people: what is wrong, and where.
-    var message: String
+    package var message: String
     /// For people: what to do. Empty if the message says everything.
     var hint: String
     /// Headers of the answer, for example `Allow`.
     var headers: HTTPFields
 
-    init(_ status: HTTPResponse.Status, code: String, message: String, hint: String = "", headers: HTTPFields = [:]) {
+    package init(_ status: HTTPResponse.Status, code: String, message: String, hint: String = "", headers: HTTPFields = [:]) {
         self.status = status
         self.code = code
         self.message = message
@@ -28,14 +28,14 @@ struct AdminError: Error, Hashable, Sendable {
         self.headers = headers
     }
 
-    static let notFound = AdminError(
+    package static let notFound = AdminError(
         .notFound, code: "not_found", message: "there is nothing at this path", hint: "GET /v1/openapi.json lists every path")
 
-    static let internalError = AdminError(
+    package static let internalError = AdminError(
         .internalServerError, code: "internal", message: "the request failed inside the node", hint: "the node's log says why")
 
     /// ``internalError``, after its cause was logged.
-    static func unexpected(_ cause: any Error, _ logger: Logger) -> AdminError {
+    package static func unexpected(_ cause: any Error, _ logger: Logger) -> AdminError {
         logger.error("an admin request failed: \(ConnectionReason.describe(cause))")
         return .internalError
     }
@@ -47,7 +47,7 @@ struct AdminError: Error, Hashable, Sendable {
             .methodNotAllowed, code: "method_not_allowed", message: "this path answers \(list) only", headers: [.allow: list])
     }
 
-    static func badRequest(_ message: String, hint: String = "") -> AdminError {
+    package static func badRequest(_ message: String, hint: String = "") -> AdminError {
         AdminError(.badRequest, code: "bad_request", message: message, hint: hint)
     }
 }
@@ -80,7 +80,7 @@ struct ErrorMiddleware: RouterMiddleware {
 
 extension AdminError {
     /// A password that a client has sent cannot be stored.
-    static func notEncrypted(_ error: SetupError) -> AdminError {
+    package static func notEncrypted(_ error: SetupError) -> AdminError {
         AdminError(
             .internalServerError, code: "secret", message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
     }

@@ -10,7 +10,7 @@ import Log
 ///
 /// The format requires all samples of one name together, under one `HELP` and `TYPE`. Callers may write them in any order: the writer groups
 /// them by name, in the order in which the names first came.
-struct MetricsWriter {
+package struct MetricsWriter {
     static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
     private struct Family {
@@ -25,25 +25,26 @@ struct MetricsWriter {
     var text: String { families.reduce(into: "") { $0 += $1.text } }
 
     /// A value that only grows while the process lives; its name ends in `_total`.
-    mutating func counter(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: some BinaryInteger) {
+    package mutating func counter(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: some BinaryInteger)
+    {
         add("counter", name, help, labels, String(value))
     }
 
-    mutating func counter(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: Double) {
+    package mutating func counter(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: Double) {
         add("counter", name, help, labels, Self.number(value))
     }
 
     /// A value that goes up and down.
-    mutating func gauge(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: some BinaryInteger) {
+    package mutating func gauge(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: some BinaryInteger) {
         add("gauge", name, help, labels, String(value))
     }
 
-    mutating func gauge(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: Double) {
+    package mutating func gauge(_ name: String, _ help: String, labels: KeyValuePairs<String, String> = [:], _ value: Double) {
         add("gauge", name, help, labels, Self.number(value))
     }
 
     /// Durations, in ranges. The name ends in `_seconds`.
-    mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
+    package mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
         // Read once, so that all samples agree.
         let ranges = durations.ranges
         var count: UInt64 = 0

@@ -11,7 +11,7 @@ import NodeBase
 import ServiceLifecycle
 
 /// Limits of the admin API.
-enum AdminLimits {
+package enum AdminLimits {
     /// The largest body that is read. For a larger one the answer is 413.
     static let maxBodyBytes = 1 << 20
     /// The largest head: the path, and the names and values of the headers. For a larger one the answer is 431.
@@ -24,7 +24,7 @@ enum AdminLimits {
     /// A connection without traffic is closed after this time.
     static let idleTimeout = TimeAmount.seconds(60)
     /// The longest time for which a request waits for news. It must be shorter than ``idleTimeout``.
-    static let maxWait = Duration.seconds(30)
+    package static let maxWait = Duration.seconds(30)
 }
 
 /// The node's HTTP API as a service.
@@ -37,12 +37,12 @@ enum AdminLimits {
 /// It can run before the node does. Until ``serve(_:)`` is called, it answers that the node is starting (``AdminResponder``).
 ///
 /// If it listens beyond loopback, give it TLS and a token. See ``AccessMiddleware`` for the requests that it refuses.
-struct AdminServer: Service {
+package struct AdminServer: Service {
     /// Port 0 means any free port; `onListening` gets its number.
     let listen: HostPort
-    let tokens: Reloadable<AdminTokens>
+    package let tokens: Reloadable<AdminTokens>
     /// Nil means plain HTTP. If it is replaced later, new connections get the new certificate and key.
-    let certificate: Reloadable<TLSConfiguration?>
+    package let certificate: Reloadable<TLSConfiguration?>
     /// What the node is doing until there is a backend.
     let phase: Reloadable<StartPhase>
     let logger: Logger
@@ -52,7 +52,7 @@ struct AdminServer: Service {
     /// The node's operations; nil until there is a backend.
     private let operations: Reloadable<(any HTTPResponder<AdminContext>)?>
 
-    init(
+    package init(
         listen: HostPort, tokens: AdminTokens = AdminTokens(), tls: TLSConfiguration? = nil, backend: (any AdminBackend)? = nil,
         phase: Reloadable<StartPhase> = Reloadable(.opening), logger: Logger,
         onListening: @escaping @Sendable (HostPort) async -> Void = { _ in }
@@ -69,12 +69,12 @@ struct AdminServer: Service {
     }
 
     /// From now on, the node answers.
-    func serve(_ backend: any AdminBackend) { operations.set(AdminRouter.responder(backend: backend, access: access)) }
+    package func serve(_ backend: any AdminBackend) { operations.set(AdminRouter.responder(backend: backend, access: access)) }
 
     /// Serves until the service group shuts down gracefully. Requests that have begun are still answered.
     ///
     /// - Throws: `SetupError` if it cannot listen.
-    func run() async throws {
+    package func run() async throws {
         do {
             try await application().run()
         } catch is CancellationError {

@@ -3,13 +3,13 @@ import Hummingbird
 import NodeBase
 
 /// A bearer token. The time that a comparison takes does not reveal how much of a guess was right.
-struct AdminToken: Sendable, CustomStringConvertible {
+package struct AdminToken: Sendable, CustomStringConvertible {
     private let bytes: [UInt8]
 
     /// Nil if no `Authorization` header can contain the token: it is empty, or has a byte that is not a visible ASCII character.
     ///
     /// - Parameter bytes: the token without the newline at the end of its file.
-    init?(_ bytes: some Collection<UInt8>) {
+    package init?(_ bytes: some Collection<UInt8>) {
         guard !bytes.isEmpty, bytes.allSatisfy({ (0x21...0x7e).contains($0) }) else { return nil }
         self.bytes = Array(bytes)
     }
@@ -27,21 +27,21 @@ struct AdminToken: Sendable, CustomStringConvertible {
     }
 
     /// Never the token itself, so that no log line can contain it.
-    var description: String { "(token)" }
+    package var description: String { "(token)" }
 }
 
 /// The full token allows everything, the read token everything that changes nothing. Without any token, every client may do everything.
-struct AdminTokens: Sendable {
+package struct AdminTokens: Sendable {
     var full: AdminToken?
     var read: AdminToken?
 
-    init(full: AdminToken? = nil, read: AdminToken? = nil) {
+    package init(full: AdminToken? = nil, read: AdminToken? = nil) {
         self.full = full
         self.read = read
     }
 
     /// Whether no client needs a token.
-    var isEmpty: Bool { full == nil && read == nil }
+    package var isEmpty: Bool { full == nil && read == nil }
 
     /// - Parameter authorization: the request's `Authorization` header.
     /// - Returns: the token that allows the request.

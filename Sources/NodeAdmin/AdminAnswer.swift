@@ -4,14 +4,14 @@ import Hummingbird
 import NIOCore
 
 /// The answer to a request. The node that received the request or the leader makes it.
-struct AdminAnswer: Hashable, Sendable {
-    var status: HTTPResponse.Status
+package struct AdminAnswer: Hashable, Sendable {
+    package var status: HTTPResponse.Status
     var contentType: String
-    var body: ByteBuffer
+    package var body: ByteBuffer
     var headers: HTTPFields = [:]
 
     /// Keys are sorted, so that equal answers are equal bytes. The body ends with a newline, for terminals.
-    static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok, headers: HTTPFields = [:]) throws(AdminError)
+    package static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok, headers: HTTPFields = [:]) throws(AdminError)
         -> AdminAnswer
     {
         let encoder = JSONEncoder()
@@ -34,7 +34,7 @@ struct AdminAnswer: Hashable, Sendable {
         AdminAnswer(status: status, contentType: contentType, body: ByteBuffer(string: text))
     }
 
-    static func error(_ error: AdminError) -> AdminAnswer {
+    package static func error(_ error: AdminError) -> AdminAnswer {
         let body = ErrorAnswer(code: error.code, message: error.message, hint: error.hint)
         do {
             return try .json(body, status: error.status, headers: error.headers)

@@ -5,7 +5,7 @@ import HTTPTypes
 ///
 /// The API may call them from any thread, and several at once. The client sees the answers, so they must contain no secrets. Changes answer
 /// once they are committed, and succeed if there is nothing to change.
-protocol AdminBackend: Sendable {
+package protocol AdminBackend: Sendable {
     /// Passes a change on to the leader.
     ///
     /// - Returns: the leader's answer; nil if this node has to carry the change out itself.
