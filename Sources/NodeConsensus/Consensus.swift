@@ -47,7 +47,7 @@ package final class Consensus: @unchecked Sendable {  // Mutable state is touche
     var ingestTerm: UInt64?
     /// Whether all further batches of the current upstream connection are rejected. Otherwise, the log could get a gap, or events of a former
     /// upstream.
-    package var isIngestBroken = false
+    package internal(set) var isIngestBroken = false
     private var isPumping = false
     /// Whether this node has stopped. It then writes nothing more to the log.
     private(set) var isStopped = false

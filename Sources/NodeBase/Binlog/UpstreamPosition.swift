@@ -1,10 +1,14 @@
 import Common
 
 /// A place in the upstream's binlog files: a file's name and a 64-bit offset in it.
+///
+/// Other modules make, move and compare it for each event, so those functions are inlinable.
+@usableFromInline
 package struct UpstreamPosition: Hashable, Sendable {
-    package var file: [UInt8]
-    package var offset: UInt64
+    @usableFromInline package var file: [UInt8]
+    @usableFromInline package var offset: UInt64
 
+    @inlinable
     package init(file: [UInt8], offset: UInt64) {
         self.file = file
         self.offset = offset
@@ -14,8 +18,14 @@ package struct UpstreamPosition: Hashable, Sendable {
     ///
     /// The file names of one server differ in the number after the last dot. If the base names differ, an administrator has renamed the files, and
     /// this place counts as the later one. Names that begin with an epoch (``ServedNames``) are ordered by the epoch first.
+    @inlinable
     package func isAtOrAfter(_ other: UpstreamPosition) -> Bool {
-        if file == other.file { return offset >= other.offset }
+        file == other.file ? offset >= other.offset : isInLaterFile(than: other)
+    }
+
+    /// ``isAtOrAfter(_:)`` for a place in another file.
+    @usableFromInline
+    func isInLaterFile(than other: UpstreamPosition) -> Bool {
         let (epoch, otherEpoch) = (ServedNames.epoch(of: file), ServedNames.epoch(of: other.file))
         guard epoch == otherEpoch else { return epoch > otherEpoch }
         guard let mine = Self.split(file), let theirs = Self.split(other.file), mine.base.elementsEqual(theirs.base) else { return true }
@@ -60,6 +70,7 @@ package struct UpstreamPosition: Hashable, Sendable {
 
     /// Moves to the beginning of an event. Only the low 32 bits of the event's end are known, so this is the nearest place that fits them and is not
     /// before the current one.
+    @inlinable
     package mutating func advance(toStartOf eventLength: UInt32, endingAt end32: UInt32) {
         offset = EventHeader.start(ofLength: eventLength, endingAt: end32, notBefore: offset)
     }
