@@ -86,7 +86,7 @@ let package = Package(
         .target(
             name: "NodeUpstream",
             dependencies: [
-                "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "Raft",
+                "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -110,7 +110,7 @@ let package = Package(
         .target(
             name: "NodeFailover",
             dependencies: [
-                "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodeUpstream", "Raft",
+                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodeUpstream",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
             ],
@@ -172,7 +172,7 @@ let package = Package(
             name: "BinlogInput", dependencies: ["Common", "Log", "MySQLClient", "ToolArguments", argumentParser], swiftSettings: settings),
         // Names of time zones need all of Foundation, with 38 MB of ICU's data. This is a module of its own so that kingbus-ctl does not link it.
         .target(
-            name: "FilterArguments", dependencies: ["BinlogInput", "Common", "ToolArguments", argumentParser], swiftSettings: settings),
+            name: "FilterArguments", dependencies: ["BinlogInput", "Common", argumentParser], swiftSettings: settings),
         .executableTarget(
             name: "binlog-inspect",
             dependencies: ["BinlogInput", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser],

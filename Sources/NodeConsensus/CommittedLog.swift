@@ -1,5 +1,4 @@
 import Common
-import NIOCore
 import Synchronization
 
 /// The committed state, for readers on other threads. It is a snapshot that a lock protects. Readers can be woken when there are new entries.

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Glibc
 import Log
@@ -8,8 +7,6 @@ import NIOCore
 import NodeBase
 import NodeConsensus
 import NodeUpstream
-import Raft
-import Synchronization
 
 /// Chooses the primary among the registered MySQL servers, and brings former ones back. Each node watches the servers; only the leader changes
 /// anything.

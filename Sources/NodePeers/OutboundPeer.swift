@@ -2,7 +2,6 @@ import Common
 import Log
 import NIOCore
 import NodeConsensus
-import Raft
 
 /// A connection that this node has opened: it sends the hello, gets the answer, then sends everything in the outbox.
 ///

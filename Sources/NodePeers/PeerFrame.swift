@@ -1,5 +1,4 @@
 import Common
-import NIOCore
 
 /// The format of the bytes that nodes send to each other.
 ///

@@ -4,7 +4,6 @@ import Logging
 import MySQLClient
 import NIOCore
 import NIOPosix
-import NIOSSL
 import NodeBase
 import NodeConsensus
 import Raft

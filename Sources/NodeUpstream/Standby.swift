@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import Logging
 import NIOCore
 import NodeConsensus
 import Synchronization

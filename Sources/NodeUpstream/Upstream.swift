@@ -2,10 +2,8 @@ import Common
 import Log
 import Logging
 import NIOCore
-import NIOPosix
 import NodeBase
 import NodeConsensus
-import Raft
 import Synchronization
 
 /// Pulls from the cluster's upstream while this node leads. It connects to the first candidate that can be used, passes batches to consensus, and

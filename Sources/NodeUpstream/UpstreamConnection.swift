@@ -1,5 +1,4 @@
 import Common
-import Logging
 import MySQLClient
 import NIOCore
 import NIOTLS

@@ -1,4 +1,3 @@
-import Common
 import MySQLClient
 import NIOCore
 import NodeUpstream

@@ -1,4 +1,3 @@
-import Common
 import MySQLClient
 
 /// What the state of a registered server means for a failover.

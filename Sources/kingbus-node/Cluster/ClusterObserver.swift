@@ -8,7 +8,6 @@ import NodeFailover
 import NodePeers
 import NodeServing
 import NodeUpstream
-import Synchronization
 
 /// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.
 struct ClusterObserver: Sendable {

@@ -1,4 +1,3 @@
-import Common
 import Log
 import NIOCore
 import NodeServing

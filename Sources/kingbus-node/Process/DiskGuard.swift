@@ -1,4 +1,3 @@
-import Common
 import Log
 import Logging
 import NIOCore

@@ -1,5 +1,3 @@
-import Log
-
 /// A segment that is known to be damaged and has not been replaced yet.
 struct SegmentDamage: Hashable, Sendable {
     /// The index of the segment entry that the segment begins with.

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import HTTPTypes
 import Log
 import Logging
 import NIOCore

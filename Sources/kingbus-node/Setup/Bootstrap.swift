@@ -2,7 +2,6 @@ import Common
 import Log
 import NodeBase
 import NodeConsensus
-import Raft
 
 /// Creates a cluster's first entry.
 enum Bootstrap {

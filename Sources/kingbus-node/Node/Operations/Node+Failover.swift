@@ -1,7 +1,6 @@
 import ClusterAPI
 import Common
 import HTTPTypes
-import NIOCore
 import NodeAdmin
 import NodeBase
 import NodeConsensus

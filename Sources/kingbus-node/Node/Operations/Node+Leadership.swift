@@ -8,7 +8,6 @@ import NodeAdmin
 import NodeBase
 import NodeConsensus
 import Raft
-import Synchronization
 
 /// Transfers of leadership. Only the leader does this.
 extension Node {

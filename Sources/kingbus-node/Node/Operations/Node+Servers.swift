@@ -3,7 +3,6 @@ import Common
 import HTTPTypes
 import Logging
 import MySQLClient
-import NIOCore
 import NodeAdmin
 import NodeBase
 import NodeConsensus

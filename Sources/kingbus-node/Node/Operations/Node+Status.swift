@@ -1,11 +1,9 @@
 import ClusterAPI
 import Common
 import Log
-import NIOCore
 import NodeBase
 import NodeConsensus
 import NodeServing
-import Synchronization
 
 /// The state of the cluster and of this node, for the API.
 extension Node {
