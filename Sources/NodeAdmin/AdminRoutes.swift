@@ -1,7 +1,7 @@
 import ClusterAPI
 import HTTPTypes
 
-/// The operations of the node that the API offers. ``Node`` carries them out.
+/// The operations of the node that the API offers. `Node` carries them out.
 ///
 /// The API may call them from any thread, and several at once. The client sees the answers, so they must contain no secrets. Changes answer
 /// once they are committed, and succeed if there is nothing to change.
@@ -69,7 +69,7 @@ package protocol AdminBackend: Sendable {
 /// Every path of the API. The types of the methods determine how bodies are read and described.
 ///
 /// To add a path, define its bodies in `ClusterAPI/Bodies`, add a method to ``AdminBackend`` and a line here, and write the method in an extension
-/// of ``Node`` in `Operations`.
+/// of `Node` in `Operations`.
 enum AdminRoutes {
     static func all(_ node: any AdminBackend) -> [AdminRoute] {
         let description = AdminRoute(method: .get, path: "/v1/openapi.json", summary: "This description.", answer: .object) {

@@ -1,6 +1,6 @@
 import Common
 
-/// What a member reports about its secret file. It contains no secret. Like ``ClusterReport``, it may only get new fields that are optional.
+/// What a member reports about its secret file. It contains no secret. Like `ClusterReport`, it may only get new fields that are optional.
 package struct SecretReport: Codable, Hashable, Sendable {
     /// The most passwords that ``unreadable`` names.
     private static let maxNames = 20
