@@ -21,7 +21,7 @@ package struct LogBounds {
     private let lastWhole: UInt64
 
     /// A running node needs much less time than this to note that its last entry is committed, unless its disk stands still.
-    package static let commitPatience: Duration = .seconds(3)
+    package static let commitTimeout: Duration = .seconds(3)
     private static let pauseMicroseconds: UInt32 = 20_000
 
     /// Lists a data directory, and finds its bounds.
@@ -32,17 +32,17 @@ package struct LogBounds {
     ///
     /// - Parameters:
     ///   - limit: the last entry that the caller reads. Later ones cause no waiting and no ``omission``.
-    ///   - patience: the longest time to wait, also counted from the node's last write.
+    ///   - timeout: the longest time to wait, also counted from the node's last write.
     package static func read(
-        _ directory: String, through limit: UInt64 = .max, showsRest: Bool = false, patience: Duration = commitPatience
+        _ directory: String, through limit: UInt64 = .max, showsRest: Bool = false, timeout: Duration = commitTimeout
     ) throws(ToolError) -> (log: StoredLog, bounds: LogBounds) {
-        let deadline = ContinuousClock.now + patience
+        let deadline = ContinuousClock.now + timeout
         var awaited = limit
         while true {
             let log: StoredLog
             do { log = try StoredLog(directory: directory) } catch { throw ToolError(error) }
             // Decide this before the entries are read, because that can take long.
-            let mayCommit = .now < deadline && log.mayHaveBeenWritten(within: patience)
+            let mayCommit = .now < deadline && log.mayHaveBeenWritten(within: timeout)
             var bounds = try LogBounds(of: log, showsRest: showsRest)
             // Entries that the node adds in the meantime do not count. Otherwise the waiting would not end under steady writes.
             awaited = min(awaited, bounds.lastWhole)

@@ -14,10 +14,10 @@ extension SchemaStore {
 
     /// Reads all changes of the tables before the first table is looked up: see ``DefinitionWalk``.
     package func follow(
-        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, meter: ProgressMeter?, tell: @escaping (String) -> Void
+        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
         let log = DefinitionWalk.read(
-            sources, into: DefinitionLog(today: today, rewrite: rewrite), maxLaterBytes: maxLaterBytes, meter: meter, tell: tell)
+            sources, into: DefinitionLog(today: today, rewrite: rewrite), maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
         monitor.locked { self.log = log }
     }
 

@@ -6,7 +6,7 @@ import ToolArguments
 /// The tables of `--schema`. They have information that a binlog may lack: names and types of columns, triggers and foreign keys.
 ///
 /// The schema has the definitions of today. The definitions at the time of the log are derived from the statements in the log that altered
-/// the tables since then. After ``follow(_:maxLaterBytes:meter:tell:)``, all of these statements are known; after ``watch(maxBytes:)``,
+/// the tables since then. After ``follow(_:maxLaterBytes:meter:logLine:)``, all of these statements are known; after ``watch(maxBytes:)``,
 /// only those that were read so far.
 ///
 /// Several threads use it. If a table cannot be completed, this is reported once.
@@ -34,7 +34,7 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     /// The new names of databases.
     let rewrite: DatabaseRewrite
     let monitor = Monitor()
-    private let notices: OnceTold
+    private let notices: WarnOnce
     /// The changes of the tables, as far as they are known.
     var log: DefinitionLog?
     /// The state for a log that can be read only once; nil for others.
@@ -48,14 +48,14 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     ///   - rewrite: See ``DatabaseRewrite/renamed(_:)``.
     package convenience init(
         _ source: String, passwordFile: String?, tool: String, rewrite: DatabaseRewrite = DatabaseRewrite(),
-        tell: @escaping (String) -> Void
+        logLine: @escaping (String) -> Void
     ) throws(ToolError) {
         if MySQLURL.isURL(source) {
             do throws(ClientError) {
                 let url: MySQLURL
                 do { url = try MySQLURL(parsing: source) } catch { throw ClientError(.unsupported, at: "--schema", error.reason) }
                 let credentials = try Credentials(for: url, passwordFile: passwordFile)
-                if let warning = credentials.warning { tell("warning: \(warning)") }
+                if let warning = credentials.warning { logLine("warning: \(warning)") }
                 var options = MySQLConnection.Options()
                 options.programName = tool
                 options.maxResultBytes = Self.maxFileBytes
@@ -63,14 +63,14 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
                 let time = try connection.query("SELECT UNIX_TIMESTAMP()").text(row: 0, column: 0).flatMap { UInt32($0) }
                 self.init(
                     rewrite.renamed(try connection.databaseSchema()), of: url.withoutPassword, isLive: true, time: time, rewrite: rewrite,
-                    tell: tell)
+                    logLine: logLine)
             } catch { throw ToolError(error) }
         } else {
             let text = try Self.read(source)
             do {
                 // A file does not say which tables are missing in it.
                 let schema = DatabaseSchema(tables: try SchemaText.tables(parsing: text), knowsForeignKeys: false)
-                self.init(rewrite.renamed(schema), of: source, isLive: false, rewrite: rewrite, tell: tell)
+                self.init(rewrite.renamed(schema), of: source, isLive: false, rewrite: rewrite, logLine: logLine)
             } catch {
                 let isMisencoded = error.code == .unsupported
                 throw ToolError(
@@ -84,26 +84,26 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     /// - Parameter time: the time at which it was read, in seconds since 1970; nil for now.
     package init(
         _ database: DatabaseSchema, of source: String, isLive: Bool, time: UInt32? = nil, rewrite: DatabaseRewrite = DatabaseRewrite(),
-        tell: @escaping (String) -> Void
+        logLine: @escaping (String) -> Void
     ) {
         self.source = source
         self.rewrite = rewrite
         self.time = time ?? UInt32(clamping: Glibc.time(nil))
         self.isLive = isLive
         self.database = database
-        notices = OnceTold(tell)
+        notices = WarnOnce(logLine)
         // A dump may create a table twice. The last definition counts.
         let tables = Dictionary(database.tables.map { (Name(database: $0.database, table: $0.name), $0) }) { $1 }
         self.tables = tables
         foldedTables = Dictionary(grouping: tables) { $0.key.folded }.compactMapValues { $0.count == 1 ? $0[0].value : nil }
         guard tables.isEmpty else { return }
         if let account = database.restrictedAccount {
-            tell(
+            logLine(
                 "\(source): \(account) may not see any table, so columns are printed by their numbers; run GRANT SELECT ON *.* TO "
                     + "\(account)"
             )
         } else {
-            tell("\(source): there are no tables in this schema")
+            logLine("\(source): there are no tables in this schema")
         }
     }
 
@@ -167,16 +167,16 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         switch match(&map, at: order) {
         case .missing where !isNamed:
             let hint = database.restrictedAccount.map { ", or \($0) lacks the SELECT privilege for it" } ?? ""
-            if !tables.isEmpty { tellOnce(name, "has no table \(name.shown)\(hint); its columns are printed by their numbers") }
+            if !tables.isEmpty { reportOnce(name, "has no table \(name.shown)\(hint); its columns are printed by their numbers") }
         case .different(let why) where !isNamed:
-            tellOnce(name, "does not have \(name.shown) as it was then: \(why); its columns are printed by their numbers")
+            reportOnce(name, "does not have \(name.shown) as it was then: \(why); its columns are printed by their numbers")
         case .unknown(let gap) where !isNamed:
-            tellOnce(name, "does not show which columns \(name.shown) had then (\(gap)); its columns are printed by their numbers")
+            reportOnce(name, "does not show which columns \(name.shown) had then (\(gap)); its columns are printed by their numbers")
         case .former:
             guard let column = map.columns.first(where: { [.enumeration, .set].contains($0.type) && $0.labels.isEmpty }) else { return }
             let cause = history?.lastChange(database: map.database, table: map.table, since: order).map { " (\($0))" } ?? ""
             let shown = "`\(column.name ?? "")` of \(name.shown)"
-            tellOnce(name, "does not show the values that \(shown) had then\(cause); they are printed by their numbers")
+            reportOnce(name, "does not show the values that \(shown) had then\(cause); they are printed by their numbers")
         default: break
         }
     }
@@ -214,8 +214,8 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         return Set(found.map(\.shown))
     }
 
-    private func tellOnce(_ name: Name, _ what: @autoclosure () -> String) {
-        notices.tell(about: name.shown, "the schema \(source) \(what())")
+    private func reportOnce(_ name: Name, _ what: @autoclosure () -> String) {
+        notices.logLine(about: name.shown, "the schema \(source) \(what())")
     }
 }
 

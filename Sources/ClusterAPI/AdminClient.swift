@@ -19,7 +19,7 @@ package struct AdminClient: Sendable {
     /// The largest answer that is read. A status with GTID sets of a hundred thousand ranges has a few MiB.
     private static let maxAnswerBytes = 64 << 20
     /// If no node answers for so long, the next address is asked, too.
-    private static let patience = Duration.milliseconds(250)
+    private static let nextNodeDelay = Duration.milliseconds(250)
 
     /// Addresses of nodes, without a slash at the end. The client tries them in turn.
     package let endpoints: [String]
@@ -193,7 +193,7 @@ package struct AdminClient: Sendable {
                 return try await send(method, path, body, to: endpoint, isRetried: endpoints.count == 1)
             } catch {
                 guard error.code == .unreachable else { throw error }
-                LogLevel.debug.tell(error.message, tool: tool, threshold: threshold)
+                LogLevel.debug.logLine(error.message, tool: tool, threshold: threshold)
                 failures.append(error)
             }
         }
@@ -220,7 +220,7 @@ package struct AdminClient: Sendable {
                     let number = asked
                     group.addTask { (try? await send(.GET, "/healthz", nil, to: endpoints[number])) == nil ? .failed(number) : .answered }
                     group.addTask {
-                        try? await Task.sleep(for: Self.patience)
+                        try? await Task.sleep(for: Self.nextNodeDelay)
                         return .silent(number)
                     }
                     asked += 1
@@ -266,7 +266,7 @@ package struct AdminClient: Sendable {
             request.headers.add(name: "Content-Type", value: "application/json")
             request.body = .bytes(ByteBuffer(bytes: body))
         }
-        LogLevel.debug.tell("\(method.rawValue) \(endpoint)\(path)", tool: tool, threshold: threshold)
+        LogLevel.debug.logLine("\(method.rawValue) \(endpoint)\(path)", tool: tool, threshold: threshold)
         let status: HTTPResponseStatus
         let bytes: [UInt8]
         let hasLeader: Bool

@@ -22,11 +22,11 @@ package struct CommittedSet: Sendable {
 
     /// Asks the nodes until their answers prove the set.
     ///
-    /// - Parameter patience: how long to ask again if they do not.
+    /// - Parameter timeout: how long to ask again if they do not.
     package static func ask(
-        _ endpoints: [String], patience: Duration = .seconds(10), get: Get
+        _ endpoints: [String], timeout: Duration = .seconds(10), get: Get
     ) async throws(ClusterError) -> CommittedSet {
-        let end = ContinuousClock.now + patience
+        let end = ContinuousClock.now + timeout
         while true {
             do throws(ClusterError) { return try await askOnce(endpoints, get) } catch {
                 guard error.code == .unreachable || error.code == .timedOut, ContinuousClock.now < end else { throw error }

@@ -5,7 +5,7 @@ import ToolArguments
 /// The user and the password for a server, from all the places that MySQL's own tools read.
 ///
 ///     let credentials = try Credentials(for: url, passwordFile: passwordFile)
-///     if let warning = credentials.warning { tell(warning) }
+///     if let warning = credentials.warning { logLine(warning) }
 ///     let connection = try MySQLConnection(to: credentials.url, password: credentials.password)
 ///
 /// The password comes from the first of these that has one: `--password-file`, the URL, `MYSQL_PWD`, `KINGBUS_UPSTREAM_PASSWORD`,

@@ -43,7 +43,7 @@ public final class ServerBinlog {
     private let follows: Bool
     private let serverID: UInt32?
     private let stopper: Stopper
-    private let tell: (String) -> Void
+    private let logLine: (String) -> Void
     private var server: Server
     private var stream: DumpStream
     /// The beginning of the first dump.
@@ -55,11 +55,11 @@ public final class ServerBinlog {
     ///   - url: the server and the user. Its password and its file are not used.
     ///   - serverID: the server id of the dump; see ``DumpRequest``.
     ///   - stopper: lets another thread end the reading.
-    ///   - tell: writes a line for the user when the connection is lost, and when it is established again.
+    ///   - logLine: writes a line for the user when the connection is lost, and when it is established again.
     public init(
         at url: MySQLURL, password: SecretBytes?, wanted: Wanted = Wanted(), follows: Bool, serverID: UInt32? = nil,
         options: MySQLConnection.Options = MySQLConnection.Options(), stopper: Stopper = Stopper(),
-        tell: @escaping (String) -> Void = { _ in }
+        logLine: @escaping (String) -> Void = { _ in }
     ) throws(ClientError) {
         self.url = url
         self.password = password
@@ -67,7 +67,7 @@ public final class ServerBinlog {
         self.follows = follows
         self.serverID = serverID
         self.stopper = stopper
-        self.tell = tell
+        self.logLine = logLine
         let connection = try MySQLConnection(to: url, password: password, options: options)
         stopper.watch(connection)
         serverVersion = connection.serverVersion
@@ -134,7 +134,7 @@ public final class ServerBinlog {
 
     /// Tries until a new dump continues the old one, or the server refuses it.
     private func reconnect(after error: ClientError) throws(ClientError) {
-        tell("\(error); connecting again")
+        logLine("\(error); connecting again")
         var pause = Self.firstPauseMilliseconds
         while true {
             guard stopper.pause(milliseconds: pause) else { throw ClientError(.interrupted, at: error.endpoint, "interrupted") }
@@ -165,6 +165,6 @@ public final class ServerBinlog {
             }
         }
         stream = try DumpStream(DumpRequest(start, follows: follows, serverID: serverID), on: connection, after: stream)
-        tell("\(connection.endpoint): connected again, going on \(place)")
+        logLine("\(connection.endpoint): connected again, going on \(place)")
     }
 }

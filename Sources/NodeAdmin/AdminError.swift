@@ -80,7 +80,7 @@ struct ErrorMiddleware: RouterMiddleware {
 
 extension AdminError {
     /// A password that a client has sent cannot be stored.
-    package static func notEncrypted(_ error: SetupError) -> AdminError {
+    package static func notEncrypted(_ error: NodeError) -> AdminError {
         AdminError(
             .internalServerError, code: "secret", message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
     }

@@ -16,7 +16,7 @@ package struct AdminPort: Service {
 
     /// Starts the server, and returns once its port is open.
     ///
-    /// - Throws: ``SetupError`` if the port cannot be opened.
+    /// - Throws: ``NodeError`` if the port cannot be opened.
     package static func open(_ server: AdminServer) async throws -> AdminPort {
         let (addresses, continuation) = AsyncStream.makeStream(of: HostPort.self)
         var server = server

@@ -5,7 +5,7 @@ import NodeBase
 ///
 /// An early request waits a few seconds if the node is about to run, because scripts send requests right after they have started a node.
 struct AdminResponder: HTTPResponder {
-    private static let patience = Duration.seconds(4)
+    private static let timeout = Duration.seconds(4)
     private static let pause = Duration.milliseconds(20)
 
     /// Nil until the node runs.
@@ -29,7 +29,7 @@ struct AdminResponder: HTTPResponder {
         case "/readyz": throw AdminError(.serviceUnavailable, code: "not_ready", message: phase.value.message)
         default: break
         }
-        let end = ContinuousClock.now + Self.patience
+        let end = ContinuousClock.now + Self.timeout
         while operations.value == nil, phase.value.isShort, .now < end { try await Task.sleep(for: Self.pause) }
         guard let operations = operations.value else {
             // This code tells clients to ask another node.

@@ -73,14 +73,14 @@ package struct AdminServer: Service {
 
     /// Serves until the service group shuts down gracefully. Requests that have begun are still answered.
     ///
-    /// - Throws: `SetupError` if it cannot listen.
+    /// - Throws: `NodeError` if it cannot listen.
     package func run() async throws {
         do {
             try await application().run()
         } catch is CancellationError {
             throw CancellationError()
         } catch {
-            throw SetupError(cannotListen: listen, error)
+            throw NodeError(cannotListen: listen, error)
         }
     }
 
@@ -115,7 +115,7 @@ package struct AdminServer: Service {
     }
 }
 
-extension SetupError {
+extension NodeError {
     /// Why the admin API cannot listen, and which option to change.
     init(cannotListen address: HostPort, _ error: any Error) {
         let reason: String

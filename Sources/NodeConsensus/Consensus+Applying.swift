@@ -32,7 +32,7 @@ extension Consensus {
             log.noteCommit(appliedIndex)
             if purges { purgeSegments() }
             if let settings { onSettingsChange?(settings) }
-            if mayHaveMembers { tellMembers() }
+            if mayHaveMembers { publishMembership() }
             for completion in completions { completion(.committed) }
             finishReads()
             settle()

@@ -32,7 +32,7 @@ extension Consensus {
             return refuse(.malformed, from: message.from)
         }
         if let snapshot, raft.log.previous != previous {
-            beginAnew(with: incoming.entries[0], snapshot)
+            installSnapshot(with: incoming.entries[0], snapshot)
         } else if case .append(let append) = message.body {
             take(append, incoming.entries, firstNew: firstNew)
         }
@@ -84,7 +84,7 @@ extension Consensus {
 
     /// Replaces the state and the tail after `Raft` has replaced its log by one that begins with the snapshot's entry. The cluster has purged the
     /// entries between this node's old log and the snapshot.
-    private func beginAnew(with entry: LogEntry, _ state: LogState) {
+    private func installSnapshot(with entry: LogEntry, _ state: LogState) {
         logger.notice(
             "the cluster has purged what this node lacks: its log begins anew",
             metadata: ["was_at": "\(factory.state.index)", "begins_at": "\(entry.header.index)"])

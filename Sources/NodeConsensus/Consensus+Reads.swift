@@ -63,12 +63,12 @@ extension Consensus {
     /// Repeats the requests that have no answer. Ends the reads whose time is over.
     func repeatReads() {
         guard !waitingReads.isEmpty else { return }
-        let patience = UInt64(max(1, raft.options.electionTimeoutTicks / 2))
+        let retryTicks = UInt64(max(1, raft.options.electionTimeoutTicks / 2))
         for read in takeReads(where: { ticks >= $0.deadline }) { read.completion(false) }
         for position in waitingReads.indices {
             let read = waitingReads[position]
             guard read.index == nil else { continue }
-            guard read.id == nil || ticks >= read.askedAt + patience else { continue }
+            guard read.id == nil || ticks >= read.askedAt + retryTicks else { continue }
             waitingReads[position].id = raft.requestRead()
             waitingReads[position].askedAt = ticks
         }

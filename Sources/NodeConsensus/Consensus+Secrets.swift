@@ -12,7 +12,7 @@ extension Consensus {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.membership == members else { return }
         var settings = factory.state.settings
-        do throws(SetupError) {
+        do throws(NodeError) {
             // What is in the log already, committed or not, is not proposed again.
             guard try sealer.sealAgain(&settings) else { return }
         } catch { return logger.error("the passwords in the log cannot be encrypted with the new secret: \(error)") }

@@ -106,7 +106,7 @@ package final class Consensus: @unchecked Sendable {  // Mutable state is touche
     package func start(tick interval: TimeAmount) {
         loop.preconditionInEventLoop()
         ticker = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [weak self] _ in self?.tick() }
-        tellMembers()
+        publishMembership()
         // A crash may have prevented the removal of purged files.
         purgeSegments()
         // The only voter needs no votes of others, so it does not wait for an election timeout.
@@ -157,7 +157,7 @@ package final class Consensus: @unchecked Sendable {  // Mutable state is touche
             if output.nextConfiguration != nil { leaveJoint() }
             if !output.messages.isEmpty { send(output.messages) }
             if let status = output.status { report(status) }
-            if output.configuration != nil { tellMembers() }
+            if output.configuration != nil { publishMembership() }
             for read in output.reads { finish(read) }
             if let index = output.committedIndex { apply(through: index) }
         }
@@ -176,8 +176,8 @@ package final class Consensus: @unchecked Sendable {  // Mutable state is touche
         }
         // If the log is replaced, readers of the old log may continue only up to the visible index. The entries after it may be the beginning of a
         // transaction that was aborted later.
-        stored.truncateAfter = write.beginsAnew ? committed.visibleIndex : write.truncateFrom.map { $0 - 1 }
-        stored.beginsAnew = write.beginsAnew
+        stored.truncateAfter = write.installsSnapshot ? committed.visibleIndex : write.truncateFrom.map { $0 - 1 }
+        stored.installsSnapshot = write.installsSnapshot
         if let noop = write.noOpIndex {
             perform { () throws(CodecError) in
                 precondition(noop == factory.state.index + 1, "a no-op is the first entry of its leader")
@@ -238,7 +238,7 @@ package final class Consensus: @unchecked Sendable {  // Mutable state is touche
     /// Reports the members that this node must be connected to. These are the members in the last membership of the log, committed or not, and the
     /// members that a change removes, until the change is committed. If a leader removes itself, the others must still be able to confirm to it that
     /// they have stored the change.
-    func tellMembers() {
+    func publishMembership() {
         var membership = factory.state.membership
         let inForce = Set(membership.members.map(memberID))
         membership.members += committed.snapshot.state.membership.members.filter { !inForce.contains(memberID($0)) }

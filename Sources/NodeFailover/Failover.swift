@@ -42,7 +42,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private let upstream: Upstream
     private let sealer: Sealer
     /// Asks the servers for their state, and keeps the last answers.
-    package let watch: ServerWatch
+    package let watch: ServerMonitor
     private let tools: ServerTools
     /// The address at which replicas connect to this node.
     private let address: HostPort?
@@ -63,7 +63,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         self.sealer = sealer
         self.address = address
         self.logger = logger
-        watch = ServerWatch(logger: logger) { [committed = consensus.committed] in committed.snapshot.state.requiredOfServers }
+        watch = ServerMonitor(logger: logger) { [committed = consensus.committed] in committed.snapshot.state.requiredOfServers }
         tools = ServerTools(
             folder: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
     }

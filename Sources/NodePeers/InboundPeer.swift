@@ -24,7 +24,7 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     private var context: ChannelHandlerContext?
     private(set) var member: MemberID?
     /// The node, if it only looks at this one or fetches a file of its log.
-    private var visitor: MemberID?
+    private var prober: MemberID?
     /// The hello of the other node.
     private(set) var hello: PeerHello?
     private var name: String { hello?.name ?? "a stranger" }
@@ -83,7 +83,7 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     private func perform(_ action: InboundSession.Action) {
         switch action {
         case .otherVersion(let version): refuse(PeerAdmission.otherVersion(version, owner.local))
-        case .hello(let hello): judge(hello)
+        case .hello(let hello): check(hello)
         case .message(let message): owner.handlers.message(message)
         case .bytes: if let member { owner.handlers.bytes(member) }
         case .report(let bytes): if let member { owner.handlers.report(member, bytes) }
@@ -93,13 +93,13 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
         }
     }
 
-    private func judge(_ hello: PeerHello) {
+    private func check(_ hello: PeerHello) {
         self.hello = hello
         if let channel = context?.channel { owner.forgetStranger(channel) }
         let speaker = MemberID(name: hello.name, incarnation: hello.incarnation)
         let admission = PeerAdmission(
             local: owner.local, members: owner.members, memory: owner.memories[speaker], takesPart: owner.takesPart)
-        switch admission.judge(hello) {
+        switch admission.check(hello) {
         case .member:
             member = speaker
             session.admit(from: speaker, to: owner.id)
@@ -107,9 +107,9 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
             owner.admitted(self)
             watchSilence()
             send(PeerAnswer(refusal: nil, hello: PeerHello(owner.local)))
-        case .visitor:
-            visitor = speaker
-            session.admitVisitor()
+        case .prober:
+            prober = speaker
+            session.admitProbe()
             watchSilence()
             send(PeerAnswer(refusal: nil, hello: PeerHello(owner.local)))
         case .probe:
@@ -179,10 +179,10 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
 
     /// Sends the rest of a closed segment's file to a visitor that is a member, and closes the connection.
     private func send(segment index: UInt64, from offset: UInt64) {
-        guard let context, let visitor else { return }
+        guard let context, let prober else { return }
         silenceCheck?.cancel()
         do throws(PeerError) {
-            let sender = try owner.segmentSender(for: visitor, index: index, offset: offset, channel: context.channel)
+            let sender = try owner.segmentSender(for: prober, index: index, offset: offset, channel: context.channel)
             Task { [owner, name] in
                 do { try await sender.run() } catch {
                     owner.logger.warning("the rest of a segment cannot be sent to \(name): \(ConnectionReason.describe(error))")

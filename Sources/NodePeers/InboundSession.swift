@@ -33,7 +33,7 @@ struct InboundSession {
         case waiting
         case member(from: MemberID, to: MemberID)
         case founding
-        case visitor
+        case prober
     }
 
     private let spoolDirectory: String
@@ -60,7 +60,7 @@ struct InboundSession {
     }
 
     /// Lets the other node look at this one, and ask for a file of its log.
-    mutating func admitVisitor() { state = .visitor }
+    mutating func admitProbe() { state = .prober }
 
     private mutating func openParser() {
         parser.maxBodyBytes = PeerFrame.maxBodyBytes
@@ -101,7 +101,7 @@ struct InboundSession {
                 if let action = try receiveFounding(part) { return action }
             }
             return nil
-        case .visitor:
+        case .prober:
             guard let part = try parser.next() else { return nil }
             guard case .frame(.fetch, _, let body) = part, body.readableBytes == 16 else {
                 throw CodecError(.invalid, at: 0, "a visitor may only ask for a file of the log")

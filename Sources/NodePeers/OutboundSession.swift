@@ -34,7 +34,7 @@ struct OutboundSession {
             let beginning = beginning
             let known = min(beginning.count, PeerPreface.magic.count)
             guard beginning.prefix(known).elementsEqual(PeerPreface.magic.prefix(known)) else {
-                guard let stranger = PeerStranger(answering: beginning) else { return nil }
+                guard let stranger = ForeignProtocol(answering: beginning) else { return nil }
                 throw PeerError(.foreign, "the server there uses \(stranger.description): is this the peer address of a node?")
             }
             guard let preface = parser.bytes(PeerPreface.byteCount) else { return nil }

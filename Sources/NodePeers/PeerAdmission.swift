@@ -6,7 +6,7 @@ package struct PeerAdmission: Hashable, Sendable {
         /// A member that will send messages.
         case member
         /// A node of this cluster that only looks at this one, or asks for files of its log.
-        case visitor
+        case prober
         /// This node is empty, and the other one only asks for its identity.
         case probe
         /// This node is empty and gets the first entry of its cluster. It accepts nothing else.
@@ -21,10 +21,10 @@ package struct PeerAdmission: Hashable, Sendable {
     /// Whether this node takes part in the cluster. It does not while it repairs its log.
     var takesPart = true
 
-    func judge(_ hello: PeerHello) -> Verdict {
+    func check(_ hello: PeerHello) -> Verdict {
         guard hello.version == PeerHello.currentVersion else { return .refused(Self.otherVersion(hello.version, local)) }
-        guard let clusterID = local.clusterID else { return judgeAsEmpty(hello) }
-        guard let theirs = hello.clusterID else { return .refused(judgeEmpty(hello)) }
+        guard let clusterID = local.clusterID else { return checkAsEmpty(hello) }
+        guard let theirs = hello.clusterID else { return .refused(checkEmpty(hello)) }
         guard theirs == clusterID else {
             return .refused(
                 PeerError(
@@ -34,7 +34,7 @@ package struct PeerAdmission: Hashable, Sendable {
             return .refused(isFormerMember(hello) ? formerMember(hello) : otherMember(hello))
         }
         if let memory, memory.isAhead(of: hello.run) { return .refused(olderCopy(hello, memory)) }
-        if hello.isVisit { return .visitor }
+        if hello.isProbe { return .prober }
         guard takesPart else {
             return .refused(
                 PeerError(.wait, "\(local.name) does not take part in the cluster before it has replaced a damaged file of its log"))
@@ -53,7 +53,7 @@ package struct PeerAdmission: Hashable, Sendable {
     private var identity: PeerIdentity { PeerIdentity(name: local.name, incarnation: local.incarnation) }
 
     /// The refusal for an empty node that connects to a node with a log.
-    private func judgeEmpty(_ hello: PeerHello) -> PeerError {
+    private func checkEmpty(_ hello: PeerHello) -> PeerError {
         if members.contains(where: { $0.name == hello.name && $0.incarnation == hello.incarnation }) {
             return PeerError(.wait, "the leader will send the cluster's first entry")
         }
@@ -105,10 +105,10 @@ package struct PeerAdmission: Hashable, Sendable {
                 + "the URL of \(local.name)'s admin port\(local.admin.isEmpty ? "" : ", http://\(local.admin) or https://\(local.admin)")")
     }
 
-    private func judgeAsEmpty(_ hello: PeerHello) -> Verdict {
+    private func checkAsEmpty(_ hello: PeerHello) -> Verdict {
         // If the other node does not expect a certain member, it only asks for this node's identity, as before a node is added to a
         // cluster.
-        guard hello.clusterID != nil, hello.expected != nil, !hello.isVisit else { return .probe }
+        guard hello.clusterID != nil, hello.expected != nil, !hello.isProbe else { return .probe }
         guard hello.expected == identity else { return .refused(otherMember(hello)) }
         return .founding
     }

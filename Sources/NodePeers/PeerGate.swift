@@ -58,7 +58,7 @@ final class PeerGate: ChannelInboundHandler, RemovableChannelHandler {
         guard !isDecided else { return context.fireChannelRead(data) }
         received.writeImmutableBuffer(unwrapInboundIn(data))
         let bytes = Array(received.readableBytesView.prefix(PeerPreface.magic.count))
-        guard let stranger = PeerStranger(asking: bytes) else {
+        guard let stranger = ForeignProtocol(asking: bytes) else {
             if bytes.count >= PeerPreface.magic.count { open(context, tls: nil) }
             return
         }

@@ -8,18 +8,18 @@ extension PeerHello {
     /// The longest value of `--initial-cluster`.
     static let maxInitialClusterBytes = 8 << 10
 
-    init(_ local: Peers.Local, expected: PeerIdentity? = nil, isVisit: Bool = false) {
+    init(_ local: Peers.Local, expected: PeerIdentity? = nil, isProbe: Bool = false) {
         self.init(
             clusterID: local.clusterID, name: local.name, incarnation: local.incarnation, expected: expected,
             initialCluster: local.initialCluster, peer: local.peer, mysql: local.mysql, admin: local.admin,
-            segmentSize: local.segmentSize, run: local.run, isVisit: isVisit, supportedLevel: .supported)
+            segmentSize: local.segmentSize, run: local.run, isProbe: isProbe, supportedLevel: .supported)
     }
 
     /// Version (2), flags (1): bit 0 a cluster's id follows, bit 1 a certain member is expected, bit 2 a visit; then the fields. Each
     /// string follows its length (2).
     func encode(into bytes: inout [UInt8]) {
         bytes.append(littleEndian: version)
-        bytes.append((clusterID == nil ? 0 : 1) | (expected == nil ? 0 : 2) | (isVisit ? 4 : 0))
+        bytes.append((clusterID == nil ? 0 : 1) | (expected == nil ? 0 : 2) | (isProbe ? 4 : 0))
         if let clusterID { clusterID.encode(into: &bytes) }
         bytes.append(string: name)
         bytes.append(littleEndian: incarnation)
@@ -53,7 +53,7 @@ extension PeerHello {
         admin = try reader.string(atMost: Self.maxAddressBytes)
         segmentSize = try reader.uint64()
         run = PeerRun(id: try reader.uint64(), ballot: try reader.uint64(), lastIndex: try reader.uint64())
-        isVisit = flags & 4 != 0
+        isProbe = flags & 4 != 0
         guard !name.isEmpty else { throw CodecError(.invalid, at: 0, "a hello without a name") }
     }
 }

@@ -33,7 +33,7 @@ package struct PeerHello: Sendable, Hashable {
     var segmentSize: UInt64
     var run = PeerRun()
     /// Whether the connection is used to look at the other node or to get a file of its log, and not for messages.
-    var isVisit = false
+    var isProbe = false
     /// What the node can read of a cluster's log. Only known from an answer.
     package var supportedLevel = FeatureLevel.one
 

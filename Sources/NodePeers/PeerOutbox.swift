@@ -14,7 +14,7 @@ import Raft
 struct PeerOutbox: ~Copyable {
     enum Next {
         case bytes(ByteBuffer)
-        /// There is more to send. But an entry must still be found in the log, or the member has got as many old entries as ``CatchUpPace`` allows
+        /// There is more to send. But an entry must still be found in the log, or the member has got as many old entries as ``CatchUpRateLimiter`` allows
         /// for now. Call this again after this time, so that other connections have their turn.
         case later(TimeAmount)
         case nothing
@@ -66,13 +66,13 @@ struct PeerOutbox: ~Copyable {
     /// The number of headers that are read between two checks of the time. After a large payload, each header takes a read of 256 KiB.
     private static let searchSteps = 16
     private static let messageBytes = 64
-    /// The longest pause if the member has got as much as ``CatchUpPace`` allows for now. A connection schedules only one turn at a time. Messages
+    /// The longest pause if the member has got as much as ``CatchUpRateLimiter`` allows for now. A connection schedules only one turn at a time. Messages
     /// that are added later wait for the same turn, so it must come soon.
     private static let longestWait = TimeAmount.milliseconds(5)
 
     private let catalog: SegmentCatalog
     private var stored: StoredEntries
-    private var pace = CatchUpPace()
+    private var rateLimiter = CatchUpRateLimiter()
     private var controls: CircularBuffer<Control> = []
     /// The approximate size of the control frames that wait.
     private(set) var controlBytes = 0
@@ -142,7 +142,7 @@ struct PeerOutbox: ~Copyable {
             if takeControls(into: &buffer) { continue }
             guard try takePart(of: &buffer) else {
                 if buffer.readableBytes > 0 { break }
-                return isEmpty ? .nothing : .later(min(pace.wait(at: .now()), Self.longestWait))
+                return isEmpty ? .nothing : .later(min(rateLimiter.wait(at: .now()), Self.longestWait))
             }
         }
         return .bytes(buffer)
@@ -218,7 +218,7 @@ struct PeerOutbox: ~Copyable {
             expansion.entries[number] = nil
         } else {
             let now = NIODeadline.now()
-            guard pace.wait(at: now) <= .zero else { return false }
+            guard rateLimiter.wait(at: now) <= .zero else { return false }
             let deadline = now + Self.searchTime
             while try !stored.approach(index, steps: Self.searchSteps) {
                 if NIODeadline.now() >= deadline { return false }
@@ -226,7 +226,7 @@ struct PeerOutbox: ~Copyable {
             let entry = try stored.entry(at: index, term: term)
             header = entry.header
             source = .stored(entry.payload)
-            pace.note(sent: header.payloadLength + UInt64(EntryHeader.fixedByteCount), at: now, catalog)
+            rateLimiter.note(sent: header.payloadLength + UInt64(EntryHeader.fixedByteCount), at: now, catalog)
         }
         scratch.removeAll(keepingCapacity: true)
         header.encode(into: &scratch)

@@ -11,22 +11,22 @@ package struct PeerTLS: Sendable {
     let server: NIOSSLContext
 
     /// - Parameters: paths of PEM files: the node's certificate with its chain, its key, and the CA's certificates.
-    /// - Throws: `SetupError` with the option to correct.
+    /// - Throws: `NodeError` with the option to correct.
     package init(certificate: String, key: String, authority: String) throws {
         let chain: [NIOSSLCertificateSource]
         let privateKey: NIOSSLPrivateKey
         let roots: [NIOSSLCertificate]
         do { chain = try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) } } catch {
-            throw SetupError("the certificate \(certificate) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-cert")
+            throw NodeError("the certificate \(certificate) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-cert")
         }
         do { privateKey = try NIOSSLPrivateKey(file: key, format: .pem) } catch {
-            throw SetupError("the key \(key) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-key")
+            throw NodeError("the key \(key) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-key")
         }
         do { roots = try NIOSSLCertificate.fromPEMFile(authority) } catch {
-            throw SetupError("the CA's certificate \(authority) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-ca")
+            throw NodeError("the CA's certificate \(authority) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-ca")
         }
         guard !chain.isEmpty, !roots.isEmpty else {
-            throw SetupError("\(chain.isEmpty ? certificate : authority) holds no certificate; check --peer-tls-cert and --peer-tls-ca")
+            throw NodeError("\(chain.isEmpty ? certificate : authority) holds no certificate; check --peer-tls-cert and --peer-tls-ca")
         }
         var client = TLSConfiguration.makeClientConfiguration()
         client.certificateChain = chain
@@ -42,7 +42,7 @@ package struct PeerTLS: Sendable {
             self.client = try NIOSSLContext(configuration: client)
             self.server = try NIOSSLContext(configuration: server)
         } catch {
-            throw SetupError("the key \(key) does not belong to the certificate \(certificate); check --peer-tls-cert and --peer-tls-key")
+            throw NodeError("the key \(key) does not belong to the certificate \(certificate); check --peer-tls-cert and --peer-tls-key")
         }
     }
 }

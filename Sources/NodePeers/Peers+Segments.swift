@@ -8,9 +8,9 @@ import Raft
 extension Peers {
     /// Prepares to send the file of a closed segment, from an offset on, to a member.
     func segmentSender(
-        for visitor: MemberID, index: UInt64, offset: UInt64, channel: any Channel
+        for prober: MemberID, index: UInt64, offset: UInt64, channel: any Channel
     ) throws(PeerError) -> SegmentSender {
-        guard members.contains(where: { memberID($0) == visitor }) else {
+        guard members.contains(where: { memberID($0) == prober }) else {
             throw PeerError(.otherMember, "\(local.name) sends its log only to members")
         }
         guard index >= handlers.purgeFloor() else { throw PeerError(.purged, "the cluster has purged the segment of entry \(index)") }
@@ -22,6 +22,7 @@ extension Peers {
         }
         fetching += 1
         channel.closeFuture.whenComplete { _ in self.fetching -= 1 }
-        return SegmentSender(segment: segment, byteCount: segment.byteCount, offset: offset, channel: channel, pace: segmentPace)
+        return SegmentSender(
+            segment: segment, byteCount: segment.byteCount, offset: offset, channel: channel, rateLimiter: segmentRateLimiter)
     }
 }

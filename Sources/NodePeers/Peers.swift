@@ -110,7 +110,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     let silence: TimeAmount
     /// The file for ``memories``; nil if they are not saved.
     let memoryFile: PeerMemoryFile?
-    let segmentPace = Pace(bytesPerSecond: SegmentSender.bytesPerSecond)
+    let segmentRateLimiter = RateLimiter(bytesPerSecond: SegmentSender.bytesPerSecond)
 
     // These are used only on the event loop.
     var local: Local
@@ -126,7 +126,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     /// The newest inbound connection of each member.
     var inbound: [MemberID: InboundPeer] = [:]
     /// Visits that have not ended.
-    var visits: [ObjectIdentifier: OutboundPeer] = [:]
+    var probes: [ObjectIdentifier: OutboundPeer] = [:]
     /// What members have reported about their data directories.
     var memories: [MemberID: PeerMemory]
     var savedMemories: [MemberID: PeerMemory]
@@ -215,7 +215,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
 
     /// Opens the peer port, unless it is open.
     ///
-    /// - Throws: `SetupError` that names `--peer-listen`.
+    /// - Throws: `NodeError` that names `--peer-listen`.
     package func open() async throws {
         if try await loop.submit({ self.serverChannel != nil }).get() { return }
         let bootstrap = ServerBootstrap(group: loop)
@@ -232,7 +232,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
                 self.keepSavingMemories()
             }.get()
         } catch {
-            throw SetupError("--peer-listen \(listen) cannot be used: \(ConnectionReason.describe(error))")
+            throw NodeError("--peer-listen \(listen) cannot be used: \(ConnectionReason.describe(error))")
         }
     }
 
@@ -248,7 +248,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
             for dialer in self.dialers.values { dialer.stop() }
             self.dialers = [:]
             self.handlers = Handlers()
-            for visit in self.visits.values { visit.end(PeerError(.unreachable, "this node stops")) }
+            for connectOnce in self.probes.values { connectOnce.end(PeerError(.unreachable, "this node stops")) }
             let channels = self.accepted.values + [self.serverChannel].compactMap { $0 }
             for channel in channels { channel.close(promise: nil) }
             self.publish()

@@ -79,7 +79,7 @@ package struct SegmentFetch: Sendable {
     private var greeting: ByteBuffer {
         var body: [UInt8] = []
         let expected = PeerIdentity(name: member.name, incarnation: member.incarnation)
-        PeerHello(local, expected: expected, isVisit: true).encode(into: &body)
+        PeerHello(local, expected: expected, isProbe: true).encode(into: &body)
         var buffer = ByteBuffer(bytes: PeerPreface.encoded())
         buffer.writeFrame(.hello, body: body)
         return buffer

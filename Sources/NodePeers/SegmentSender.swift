@@ -15,7 +15,7 @@ struct SegmentSender: Sendable {
     let byteCount: UInt64
     let offset: UInt64
     let channel: any Channel
-    let pace: Pace
+    let rateLimiter: RateLimiter
 
     func run() async throws {
         var begin = ByteBuffer()
@@ -24,7 +24,7 @@ struct SegmentSender: Sendable {
         var offset = offset
         while offset < byteCount {
             let count = Int(min(UInt64(PeerFrame.maxDataBytes), byteCount - offset))
-            try await pace.wait(for: count)
+            try await rateLimiter.wait(for: count)
             let frame = try await NIOThreadPool.singleton.runIfActive { [offset] in
                 var frame = ByteBuffer()
                 frame.reserveCapacity(PeerFrame.byteCount(ofBody: count))

@@ -7,7 +7,7 @@ final class SilenceHandler: ChannelDuplexHandler {
     typealias OutboundIn = ByteBuffer
 
     /// The longest time to the next bytes: `first` before the first bytes, then `longest`.
-    private var patience: TimeAmount
+    private var timeout: TimeAmount
     private let longest: TimeAmount
     private var deadline: Scheduled<Void>?
 
@@ -15,7 +15,7 @@ final class SilenceHandler: ChannelDuplexHandler {
     ///   - first: the longest time to the first bytes.
     ///   - longest: the longest time between bytes after that.
     init(first: TimeAmount, longest: TimeAmount) {
-        patience = min(first, longest)
+        timeout = min(first, longest)
         self.longest = longest
     }
 
@@ -31,7 +31,7 @@ final class SilenceHandler: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         deadline?.cancel()
         deadline = nil
-        patience = longest
+        timeout = longest
         context.fireChannelRead(data)
     }
 
@@ -42,6 +42,6 @@ final class SilenceHandler: ChannelDuplexHandler {
 
     private func listen(_ context: ChannelHandlerContext) {
         guard deadline == nil else { return }
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: patience) { context.close(promise: nil) }
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { context.close(promise: nil) }
     }
 }

@@ -41,8 +41,8 @@ package struct CandidateChoice: Sendable {
         var isTakenBack = false
         var notBefore = NIODeadline.uptimeNanoseconds(0)
         /// The number of checks in a row with the same result, after which Kingbus kept another candidate.
-        var looks = 0
-        var lookNotBefore = NIODeadline.uptimeNanoseconds(0)
+        var probes = 0
+        var probeNotBefore = NIODeadline.uptimeNanoseconds(0)
     }
 
     static let firstDelay = TimeAmount.milliseconds(100)
@@ -58,9 +58,9 @@ package struct CandidateChoice: Sendable {
     /// If a server refuses to continue a dump, the status shows the reason until it has not occurred again for this long.
     static let refusalMemory = TimeAmount.minutes(3)
     /// The delay before the second check of a candidate that is not going to be used. It doubles before each further check.
-    static let firstLookDelay = TimeAmount.seconds(5)
+    static let firstProbeDelay = TimeAmount.seconds(5)
     /// The longest time between two such checks.
-    static let maxLookDelay = TimeAmount.seconds(60)
+    static let maxProbeDelay = TimeAmount.seconds(60)
 
     private var candidates: [Candidate]
     /// The candidate that was last used. It is tried first after a lost connection or a change of the leader. An earlier candidate that can be used
@@ -99,7 +99,7 @@ package struct CandidateChoice: Sendable {
         let isNews = candidate.failure?.code != failure.code || candidate.failure?.kind != failure.kind
         candidate.failure = failure
         candidate.tries += 1
-        if isNews { candidate.looks = 0 }
+        if isNews { candidate.probes = 0 }
         // Wait longer for a server that seemed usable again and then sent nothing. Otherwise it would interrupt the dump of a working server every
         // few seconds.
         let isFull = failure.alert == .upstreamTooManyConnections
@@ -141,8 +141,8 @@ package struct CandidateChoice: Sendable {
     }
 
     /// An earlier candidate that is due for a check while Kingbus pulls from `current`; nil if there is none.
-    func toLookAt(before current: Int, at now: NIODeadline) -> Int? {
-        candidates.indices.first { $0 < current && max(candidates[$0].notBefore, candidates[$0].lookNotBefore) <= now }
+    func toProbe(before current: Int, at now: NIODeadline) -> Int? {
+        candidates.indices.first { $0 < current && max(candidates[$0].notBefore, candidates[$0].probeNotBefore) <= now }
     }
 
     /// Notes that an earlier candidate was checked, and is not going to be used before a person has done something.
@@ -151,9 +151,9 @@ package struct CandidateChoice: Sendable {
     mutating func passedOver(_ index: Int, isSound: Bool, at now: NIODeadline) {
         guard candidates.indices.contains(index) else { return }
         if isSound { candidates[index].failure = nil }
-        candidates[index].looks += 1
-        let delay = Self.delay(after: candidates[index].looks, from: Self.firstLookDelay, upTo: Self.maxLookDelay)
-        candidates[index].lookNotBefore = now + delay
+        candidates[index].probes += 1
+        let delay = Self.delay(after: candidates[index].probes, from: Self.firstProbeDelay, upTo: Self.maxProbeDelay)
+        candidates[index].probeNotBefore = now + delay
     }
 
     /// Notes that an earlier candidate was checked and can be used. Kingbus connects to it next.
@@ -172,7 +172,7 @@ package struct CandidateChoice: Sendable {
 
     /// Problems to show while Kingbus pulls from `current`: why it skipped candidates that it can reach. It is not a problem if a candidate
     /// replicates from this cluster, as an old primary does after a failover, or if it still catches up with its source.
-    func complaints(whileServing current: Int) -> [UpstreamFailure] {
+    func warnings(whileServing current: Int) -> [UpstreamFailure] {
         candidates.prefix(current + 1).compactMap(\.failure).filter {
             ($0.kind != .retry || $0.alert == .upstreamTooManyConnections) && $0.alert != .upstreamFollows && !$0.isCatchingUp
         }

@@ -32,7 +32,7 @@ extension Upstream {
             if let failure = comparison.failure, !connection.isTrusted || failure.kind == .barred { return disconnect(because: failure) }
             if comparison == .postponed {
                 if postponements == 0 { logger.warning("the upstream has no free connection, so its history is compared later") }
-                let pause = CandidateChoice.delay(after: postponements + 1, from: options.lookInterval, upTo: Self.maxComparisonPause)
+                let pause = CandidateChoice.delay(after: postponements + 1, from: options.probeInterval, upTo: Self.maxComparisonPause)
                 self.connection?.comparison = loop.assumeIsolated().scheduleTask(in: pause) { [self] in
                     compareServerInUse(preparation, at: target, postponements: postponements + 1)
                 }

@@ -78,7 +78,7 @@ extension Upstream {
             dumpBegan(connection)
             rememberFacts()
         }
-        if begins || serves { show() }
+        if begins || serves { publishStatus() }
     }
 
     /// Sends a semi-synchronous source the ACK that is due, if there is one.
@@ -105,9 +105,9 @@ extension Upstream {
         }
         logger.info(
             "the upstream's dump begins", metadata: ["upstream": "\(connection.handler.endpoint)", "version": "\(facts.version)"])
-        self.connection?.look = loop.scheduleRepeatedTask(
-            initialDelay: options.lookInterval, delay: options.lookInterval
-        ) { [self] _ in lookAround() }
+        self.connection?.probe = loop.scheduleRepeatedTask(
+            initialDelay: options.probeInterval, delay: options.probeInterval
+        ) { [self] _ in probeNextCandidate() }
     }
 }
 
@@ -175,10 +175,10 @@ struct DumpConnection {
     var semiSync: SemiSyncSettings?
     var acknowledgement = Acknowledgement()
     /// The timer for checks of the candidates.
-    var look: RepeatedTask?
+    var probe: RepeatedTask?
     /// The timer for a comparison of the history that was postponed.
     var comparison: Scheduled<Void>?
-    var isLooking = false
+    var isProbing = false
     /// Whether the last check was of an earlier candidate, in order to return to it.
-    var hasLookedBack = false
+    var hasProbedEarlier = false
 }

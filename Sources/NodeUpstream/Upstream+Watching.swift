@@ -7,28 +7,28 @@ import Synchronization
 /// Checks of the candidates during a dump from one of them.
 extension Upstream {
     /// Checks one candidate, if one is due. This is called at regular intervals during a dump.
-    func lookAround() {
+    func probeNextCandidate() {
         guard let connection else { return }
         if connection.hasServed { choice.served(connection.candidate, at: .now()) }
         // The members may have been upgraded since the dump began.
         rememberFacts()
         rememberBlocks()
-        show()
-        guard !connection.isLooking else { return }
+        publishStatus()
+        guard !connection.isProbing else { return }
         let (current, now) = (connection.candidate, NIODeadline.now())
         // A person who corrects the settings expects the alert to end within seconds.
         if connection.semiSync?.corrections.isEmpty == false { watch.hasten(current, at: now) }
-        let earlier = choice.toLookAt(before: current, at: now)
+        let earlier = choice.toProbe(before: current, at: now)
         // Alternate between the two kinds of checks. An earlier candidate that cannot be reached is due each time, and would leave no time for the
         // others.
-        if let earlier, !connection.hasLookedBack {
-            self.connection?.hasLookedBack = true
-            goBack(to: earlier, from: connection)
+        if let earlier, !connection.hasProbedEarlier {
+            self.connection?.hasProbedEarlier = true
+            failBack(to: earlier, from: connection)
         } else if let candidate = watch.next(of: settings.urls.count, every: options.watchInterval, at: now) {
-            self.connection?.hasLookedBack = false
+            self.connection?.hasProbedEarlier = false
             if candidate == current { check(connection) } else { findStranded(at: candidate, beside: connection) }
         } else if let earlier {
-            goBack(to: earlier, from: connection)
+            failBack(to: earlier, from: connection)
         }
     }
 
@@ -44,10 +44,10 @@ extension Upstream {
     /// Checks the server in use. The dump does not show that the server was reset, that it now replicates from this cluster, that its host name now
     /// leads to another server, or that its settings were changed.
     private func check(_ connection: DumpConnection) {
-        self.connection?.isLooking = true
-        look(at: connection.candidate) { [self] failure, facts in
+        self.connection?.isProbing = true
+        probe(at: connection.candidate) { [self] failure, facts in
             guard isInUse(connection) else { return }
-            self.connection?.isLooking = false
+            self.connection?.isProbing = false
             noteLogin(at: connection.candidate, failure)
             guard let executed = facts.executed else { return }
             guard facts.serverUUID != connection.handler.facts.serverUUID else {
@@ -82,17 +82,17 @@ extension Upstream {
     // MARK: - Earlier candidates
 
     /// Goes back to an earlier candidate if it can be used again, and if no transaction is lost by that.
-    private func goBack(to earlier: Int, from connection: DumpConnection) {
-        self.connection?.isLooking = true
-        look(at: earlier) { [self] failure, facts in
+    private func failBack(to earlier: Int, from connection: DumpConnection) {
+        self.connection?.isProbing = true
+        probe(at: earlier) { [self] failure, facts in
             guard isInUse(connection) else { return }
             noteWaits(at: earlier, failure, facts)
             if let failure {
-                self.connection?.isLooking = false
+                self.connection?.isProbing = false
                 if failure.kind == .barred { bar(facts.serverUUID, failure) }
                 failed(earlier, failure)
                 if failure.needsPerson, !failure.isCatchingUp { choice.passedOver(earlier, isSound: false, at: .now()) }
-                return show()
+                return publishStatus()
             }
             findAlone(facts, beside: connection) { [self] alone, current in
                 // The server in use may refuse to answer. Then assume that only the earlier candidate has the transactions that are not in the log.
@@ -101,7 +101,7 @@ extension Upstream {
                     takeBack(earlier)
                 } else {
                     choice.passedOver(earlier, isSound: true, at: .now())
-                    show()
+                    publishStatus()
                 }
             }
         }
@@ -117,19 +117,19 @@ extension Upstream {
 
     /// Finds out whether a candidate keeps transactions that neither the log nor the server in use gets.
     private func findStranded(at candidate: Int, beside connection: DumpConnection) {
-        self.connection?.isLooking = true
-        look(at: candidate) { [self] failure, facts in
+        self.connection?.isProbing = true
+        probe(at: candidate) { [self] failure, facts in
             guard isInUse(connection) else { return }
             noteLogin(at: candidate, failure)
             noteWaits(at: candidate, failure, facts)
             guard let executed = facts.executed, !executed.isSubset(of: committed.snapshot.state.executed) else {
-                self.connection?.isLooking = false
+                self.connection?.isProbing = false
                 if facts.executed != nil { noteAlone(GTIDSet(), at: candidate) }
-                return show()
+                return publishStatus()
             }
             findAlone(facts, beside: connection) { [self] alone, _ in
                 if let alone { noteAlone(alone, at: candidate) }
-                show()
+                publishStatus()
             }
         }
     }
@@ -154,14 +154,14 @@ extension Upstream {
         var known = connection.handler.facts
         known.sources = nil
         guard watch.mayAsk(connection.candidate, at: .now()) else {
-            self.connection?.isLooking = false
+            self.connection?.isProbing = false
             return completion(nil, known)
         }
         let alone = facts.executed?.subtracting(committed.snapshot.state.executed)
         // Ask the server in use after the other one, so that its answer includes transactions that it has replicated from there.
-        look(at: connection.candidate) { [self, known] failure, current in
+        probe(at: connection.candidate) { [self, known] failure, current in
             guard isInUse(connection) else { return }
-            self.connection?.isLooking = false
+            self.connection?.isProbing = false
             noteLogin(at: connection.candidate, failure)
             guard let alone, let executed = current.executed else { return completion(nil, known) }
             completion(alone.subtracting(executed.union(current.owned)), current)

@@ -27,7 +27,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         /// Why Kingbus cannot pull, for each candidate that was tried; empty while it pulls.
         package var failures: [UpstreamFailure] = []
         /// Problems that a person should correct, although Kingbus pulls.
-        package var complaints: [UpstreamFailure] = []
+        package var warnings: [UpstreamFailure] = []
         var version = ""
         var lastTimestamp: UInt32 = 0
         /// When the newest event arrived.
@@ -71,7 +71,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         /// The address at which clients connect to this node.
         var address: HostPort?
         /// The time between checks of earlier candidates while Kingbus pulls from a later one.
-        var lookInterval: TimeAmount
+        var probeInterval: TimeAmount
         /// The time between checks of each candidate, also of the one in use, for problems that a dump does not show.
         var watchInterval: TimeAmount
         /// The time between checks of the ``Standby``.
@@ -79,13 +79,13 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
         package init(
             spoolDirectory: String, heartbeat: TimeAmount = .seconds(5), startSet: GTIDSet? = nil, address: HostPort? = nil,
-            lookInterval: TimeAmount = .seconds(5), watchInterval: TimeAmount = .seconds(60), standbyInterval: TimeAmount = .seconds(1)
+            probeInterval: TimeAmount = .seconds(5), watchInterval: TimeAmount = .seconds(60), standbyInterval: TimeAmount = .seconds(1)
         ) {
             self.spoolDirectory = spoolDirectory
             self.heartbeat = heartbeat
             self.startSet = startSet
             self.address = address
-            self.lookInterval = lookInterval
+            self.probeInterval = probeInterval
             self.watchInterval = watchInterval
             self.standbyInterval = standbyInterval
         }
@@ -115,7 +115,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     /// that has ended.
     private var lastTerm: UInt64?
     var choice = CandidateChoice(count: 0)
-    var watch = CandidateWatch()
+    var watch = ProbeSchedule()
     var connection: DumpConnection?
     /// A connection that is ready for the next dump.
     var standby: Standby?
@@ -174,7 +174,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 lastTerm = term
                 // This transaction may not be committed. Another leader may have stored a different one under that GTID.
                 lastTransaction = nil
-                startOver()
+                resetCandidates()
             }
             reconsider()
         }
@@ -189,7 +189,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             guard !isSame else { return }
             standby?.end()
             endLoginPauses()
-            startOver()
+            resetCandidates()
             disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed"))
             // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection whose end
             // reports that, report it here.
@@ -202,7 +202,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     package func tryAgain() {
         loop.execute { [self] in
             endLoginPauses()
-            startOver()
+            resetCandidates()
             reconsider()
         }
     }
@@ -235,18 +235,18 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     /// Forgets what was wrong with the candidates.
-    private func startOver() {
+    private func resetCandidates() {
         retry?.cancel()
         retry = nil
         blocks = []
         choice = CandidateChoice(count: settings.urls.count, last: settings.candidate)
-        watch = CandidateWatch()
+        watch = ProbeSchedule()
     }
 
     // MARK: - Connecting
 
     private func reconsider() {
-        defer { show() }
+        defer { publishStatus() }
         guard connection == nil, !isConnecting, retry == nil else { return }
         guard settings.isStarted, !settings.urls.isEmpty, let term else { return }
         switch choice.next(at: .now()) {
@@ -366,7 +366,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         takeComplete(term)
         guard let connection else { return }
         self.connection = nil
-        connection.look?.cancel()
+        connection.probe?.cancel()
         connection.comparison?.cancel()
         if connection.isTrusted, let last = connection.handler.lastTransaction {
             lastTransaction = (last.gtid, last.times, connection.handler.facts.serverUUID)
@@ -469,7 +469,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     /// Updates the status.
-    func show() {
+    func publishStatus() {
         // Older members send no ACKs. If one of them became the leader, a primary that waits for ACKs without a limit would hang.
         let acknowledges = committed.snapshot.state.settings.featureLevel >= .three
         shared.withLock { status in
@@ -478,15 +478,15 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 status.server = connection.handler.address
                 status.failures = []
                 status.isSemiSync = connection.semiSync?.keepsPromise ?? false
-                status.complaints =
-                    choice.complaints(whileServing: connection.candidate) + watch.stranded(besides: connection.candidate).map(isAhead)
+                status.warnings =
+                    choice.warnings(whileServing: connection.candidate) + watch.stranded(besides: connection.candidate).map(isAhead)
                     + watch.awaiting(besides: connection.candidate).map(awaitsACK)
                     + [acknowledges ? connection.semiSync.flatMap(brokenPromise) : nil].compactMap(\.self)
                 return
             }
             status.isSemiSync = false
             status.server = nil
-            status.complaints = []
+            status.warnings = []
             let isPulling = settings.isStarted && !settings.urls.isEmpty && lastTerm != nil
             status.failures = isPulling ? choice.failures : []
             status.state = !isPulling ? .stopped : choice.isBlocked ? .blocked : .connecting

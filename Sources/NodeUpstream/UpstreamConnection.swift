@@ -60,8 +60,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// Called before `onEnd` with ``UpstreamFailure/compressionCode``. The next connection should ask for compression.
     var onCompressionRequired: (() -> Void)?
     /// Called instead of `onEnd` if the connection was only a check, and Kingbus can pull from the server.
-    var onLook: (() -> Void)?
-    /// Called instead of `onLook` if it is set. Then the connection stays open.
+    var onProbe: (() -> Void)?
+    /// Called instead of `onProbe` if it is set. Then the connection stays open.
     var onReady: ((ChannelHandlerContext) -> Void)?
     /// Called instead of `onEnd` with the commit times of the transaction to compare; nil if the server does not send it.
     var onCompare: ((CommitTimes?) -> Void)?
@@ -132,12 +132,12 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// - Parameters:
     ///   - silence: the limit during the login and while the server sends heartbeats.
     ///   - isSearching: whether a dump was requested and the server has not begun to send it.
-    static func patience(silence: TimeAmount, isSearching: Bool) -> TimeAmount { isSearching ? max(silence, maxSearch) : silence }
+    static func timeout(silence: TimeAmount, isSearching: Bool) -> TimeAmount { isSearching ? max(silence, maxSearch) : silence }
 
     private func checkSilence(_ context: ChannelHandlerContext) {
         guard phase != .ended else { return }
         let quiet = NIODeadline.now() - lastActivity
-        if quiet >= Self.patience(silence: silence, isSearching: isSearching), !isPaused {
+        if quiet >= Self.timeout(silence: silence, isSearching: isSearching), !isPaused {
             let what = phase == .login ? "has not answered the login" : "has sent nothing, not even a heartbeat,"
             let failure = UpstreamFailure.retry(
                 .upstreamSilent, "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s")
@@ -219,7 +219,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         onBytes = nil
         onEnd = nil
         onCompressionRequired = nil
-        onLook = nil
+        onProbe = nil
         onReady = nil
         onCompare = nil
     }
@@ -296,8 +296,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     private func sendRequest(_ context: ChannelHandlerContext) {
         guard let request = preparation.nextRequest() else {
-            guard preparation.purpose == .look || preparation.purpose == .standby else { return beginDump(context) }
-            guard let onReady else { return finish(context) { onLook?() } }
+            guard preparation.purpose == .probe || preparation.purpose == .standby else { return beginDump(context) }
+            guard let onReady else { return finish(context) { onProbe?() } }
             phase = .standing
             return onReady(context)
         }

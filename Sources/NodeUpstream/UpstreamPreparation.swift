@@ -36,7 +36,7 @@ package struct UpstreamPreparation {
     enum Purpose: Hashable, Sendable {
         case dump
         /// To check whether Kingbus could pull from the server. Such a connection sends nothing that affects other connections.
-        case look
+        case probe
         /// The same, to begin a dump at any later time. So it also sends the commands that the server might delay at that time.
         case standby
         /// To get one transaction, of the set that the server has executed.
@@ -59,7 +59,7 @@ package struct UpstreamPreparation {
         /// The `server_uuid` of each server that it receives transactions from, or tries to, and whether it is connected to it now. Nil if the
         /// user may not ask.
         package var sources: [String: Bool]?
-        /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/look`` asks for it.
+        /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/probe`` asks for it.
         var stuckCommits: UInt64 = 0
 
         package init() {}
@@ -169,11 +169,11 @@ package struct UpstreamPreparation {
 
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
-        if step == .waits { return purpose != .look || facts.semiSync?.isEnabled != true }
+        if step == .waits { return purpose != .probe || facts.semiSync?.isEnabled != true }
         return switch purpose {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
         case .standby: [.heartbeat, .checksum, .semiSync].contains(step)
-        case .look: step != .done && step.rawValue > Step.executed.rawValue
+        case .probe: step != .done && step.rawValue > Step.executed.rawValue
         case .compare: step != .done && step.rawValue > Step.checksum.rawValue
         }
     }
@@ -212,7 +212,7 @@ package struct UpstreamPreparation {
         case .executed:
             let executed = try set(result?.text(row: 0, column: 0) ?? "", of: "gtid_executed")
             facts.executed = executed
-            try judge(executed)
+            try check(executed)
         case .rowLimit, .heartbeat, .checksum, .uuid, .semiSync, .register, .done: break
         }
         advance()
@@ -240,7 +240,7 @@ package struct UpstreamPreparation {
     }
 
     /// Decides whether Kingbus can pull from the server. This comes last, so that the server's sets are known in any case.
-    private mutating func judge(_ executed: GTIDSet) throws(UpstreamFailure) {
+    private mutating func check(_ executed: GTIDSet) throws(UpstreamFailure) {
         if let block = ours.blocks.first(where: { $0.serverUUID == facts.serverUUID }) { throw UpstreamFailure(block) }
         // Check this before the GTID sets, because a server that still catches up with this cluster lacks transactions. Prefer the server's own
         // answer to the list of replicas: another replica may have the same server_uuid, for example if it was copied with its auto.cnf.

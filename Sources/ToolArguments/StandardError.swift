@@ -14,7 +14,7 @@ public enum LogLevel: String, CaseIterable, Sendable, ExpressibleByArgument {
     /// - Parameters:
     ///   - tool: the name of the command, with which the line begins.
     ///   - threshold: the value of `--log-level`.
-    public func tell(_ message: @autoclosure () -> String, tool: String, threshold: LogLevel) {
+    public func logLine(_ message: @autoclosure () -> String, tool: String, threshold: LogLevel) {
         if severity >= threshold.severity { writeToStandardError("\(tool): \(message().onOneLine)\n") }
     }
 }

@@ -213,8 +213,8 @@ struct BinlogInspect: ParsableCommand {
 
     func run() throws {
         signal(SIGPIPE, SIG_IGN)
-        LogLevel.debug.tell("reading \(inputs.map(Self.shown).joined(separator: ", "))", tool: "binlog-inspect", threshold: logLevel)
-        if let notice = filter.timeZoneNotice { LogLevel.notice.tell(notice, tool: "binlog-inspect", threshold: logLevel) }
+        LogLevel.debug.logLine("reading \(inputs.map(Self.shown).joined(separator: ", "))", tool: "binlog-inspect", threshold: logLevel)
+        if let notice = filter.timeZoneNotice { LogLevel.notice.logLine(notice, tool: "binlog-inspect", threshold: logLevel) }
         var options = InspectOptions(verify: verify, showsUncommitted: uncommitted, threadCount: Self.threadCount)
         options.filter = try filter.transactions()
         options.barWidth = resultFile == nil ? Self.barWidth : 0
@@ -227,7 +227,7 @@ struct BinlogInspect: ParsableCommand {
             options.meter = ProgressMeter("binlog-inspect: reading", of: InputKind.byteCount(of: inputs))
         }
         defer { options.meter?.end() }
-        options.tell = { LogLevel.warning.tell($0, tool: "binlog-inspect", threshold: logLevel) }
+        options.logLine = { LogLevel.warning.logLine($0, tool: "binlog-inspect", threshold: logLevel) }
         if follow {
             options.follows = true
             _ = FollowWatch(options.stopper)
@@ -239,13 +239,13 @@ struct BinlogInspect: ParsableCommand {
         options.print.showsWholeStatements = fullStatements
         options.print.statementCharset = statementCharset.flatMap { Charset(name: $0) } ?? .unknown
         options.print.schemaName = schema.map(Self.shown)
-        options.print.notices = OnceTold { [logLevel] line in LogLevel.warning.tell(line, tool: "binlog-inspect", threshold: logLevel) }
+        options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         do throws(ToolError) {
             if let schema {
                 options.print.schema = try SchemaStore(
                     schema, passwordFile: passwordFile, tool: "binlog-inspect", rewrite: options.print.rewrite
                 ) { [logLevel] line in
-                    LogLevel.warning.tell(line.onOneLine, tool: "binlog-inspect", threshold: logLevel)
+                    LogLevel.warning.logLine(line.onOneLine, tool: "binlog-inspect", threshold: logLevel)
                 }
             }
             let files = inputs.compactMap(InputKind.files).flatMap(\.self)
@@ -253,16 +253,16 @@ struct BinlogInspect: ParsableCommand {
             var inspection = Inspection(options, output: output)
             try inspection.run(inputs)
             try output.finish()
-            for note in options.print.rewrite.notes { options.tell(note) }
+            for note in options.print.rewrite.notes { options.logLine(note) }
         } catch {
             switch error.code {
             case .outputClosed:
                 // A check that was not completed must not look like a success.
                 throw verify ? ExitCode.failure : ExitCode.success
             case .failure, .usage, .damaged, .unreachable, .timedOut, .notPermitted, .conflict, .interrupted:
-                LogLevel.error.tell("\(error)", tool: "binlog-inspect", threshold: .error)
+                LogLevel.error.logLine("\(error)", tool: "binlog-inspect", threshold: .error)
                 if let resultFile {
-                    LogLevel.error.tell(
+                    LogLevel.error.logLine(
                         "\(resultFile) is not written; without --result-file, everything before the error goes to stdout",
                         tool: "binlog-inspect", threshold: .error)
                 }

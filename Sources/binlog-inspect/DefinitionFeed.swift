@@ -26,7 +26,7 @@ struct DefinitionFeed {
         let meter = options.meter == nil ? nil : ProgressMeter("binlog-inspect: reading definitions", of: InputKind.byteCount(of: inputs))
         defer { meter?.end() }
         schema.follow(
-            inputs.map { DefinitionWalk.Source($0) }, maxLaterBytes: Self.maxLaterBytes, meter: meter, tell: options.tell)
+            inputs.map { DefinitionWalk.Source($0) }, maxLaterBytes: Self.maxLaterBytes, meter: meter, logLine: options.logLine)
     }
 
     /// The place in the log of a file that is begun.

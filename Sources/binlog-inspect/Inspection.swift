@@ -28,7 +28,7 @@ struct InspectOptions {
     /// Whether the output goes to a terminal.
     var isForTerminal = true
     /// Writes a line to stderr.
-    var tell: (String) -> Void = { _ in }
+    var logLine: (String) -> Void = { _ in }
 }
 
 /// Reads the inputs in order, chooses the events that are wanted, and gives them to a ``WorkWriter`` to be printed.
@@ -110,10 +110,10 @@ struct Inspection: ~Copyable {
         let rows = options.print.rows
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
         for note in rows.sightings.notes(on: rows, tableOption: options.print.format == .history ? "--history" : "--table") {
-            options.tell(note)
+            options.logLine(note)
         }
         guard rows.sightings.hasIncompleteRows else { return }
-        options.tell(
+        options.logLine(
             "some rows could not be compared with --where: their images do not hold all of its columns (binlog_row_image was not FULL), or "
                 + "the binlog does not say whether a number is unsigned")
     }
@@ -136,9 +136,9 @@ struct Inspection: ~Copyable {
         inputOptions.showsUncommitted = options.showsUncommitted
         inputOptions.follows = follows
         inputOptions.stopper = options.stopper
-        inputOptions.tell = options.tell
+        inputOptions.logLine = options.logLine
         let files = try InputFiles(of: input, inputOptions)
-        if let omission = files.omission { options.tell("\(omission); --uncommitted prints them") }
+        if let omission = files.omission { options.logLine("\(omission); --uncommitted prints them") }
         while !writer.isDone {
             if files.isIdle { flush() }
             guard !writer.isDone, let file = try files.next() else { break }
@@ -228,7 +228,7 @@ struct Inspection: ~Copyable {
         // GTIDs of the other kind of server match nothing. That is reported once.
         let version = ServerVersion(parsing: walk.description?.serverVersion ?? "")
         guard let text = options.filter.misfit(isMariaDB: version.isMariaDB), misfits.insert(text).inserted else { return }
-        options.tell("\(file.path): \(text)")
+        options.logLine("\(file.path): \(text)")
     }
 
     /// Waits until the next entry of a log is committed.
@@ -251,7 +251,7 @@ struct Inspection: ~Copyable {
         // With --follow, the reading may never end, so this is reported now.
         guard let reason = rows.sightings.obstacle(to: rows) else { return }
         hasReportedColumns = true
-        options.tell("--where finds nothing so far: \(reason)")
+        options.logLine("--where finds nothing so far: \(reason)")
     }
 
     private mutating func end(_ walk: inout FileWalk) throws(ToolError) {
@@ -271,7 +271,7 @@ struct Inspection: ~Copyable {
 
     /// Takes whole transactions at once, until there is one that does not have the usual form: see ``PlainTransaction``.
     private mutating func takePlain(_ walk: inout FileWalk) throws(ToolError) {
-        while !writer.isDone, let plain = walk.plainTransaction(maxBytes: Work.wantedBytes) {
+        while !writer.isDone, let plain = walk.plainTransaction(maxBytes: WorkUnit.wantedBytes) {
             var head: TransactionHead?
             if !takesAll {
                 head = walk.head(of: plain)
@@ -430,6 +430,6 @@ struct Inspection: ~Copyable {
     private mutating func note(_ kind: Note.Kind, _ text: String, gtid: String? = nil) {
         writer.add(Note(kind: kind, text: text, gtid: gtid))
         guard kind.isWarning, !options.isForTerminal || options.print.format == .json || options.print.format == .sql else { return }
-        options.tell("\(writer.file.path): \(text)")
+        options.logLine("\(writer.file.path): \(text)")
     }
 }

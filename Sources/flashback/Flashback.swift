@@ -177,23 +177,24 @@ struct Flashback: ParsableCommand {
         let outcome: Verdict.Outcome
         undo.rewrite = try filter.rewrite()
         undo.givesNewKeys = noPrimaryKey
-        if let notice = filter.timeZoneNotice { tell(.notice, notice) }
+        if let notice = filter.timeZoneNotice { logLine(.notice, notice) }
         undo.passwordFile = passwordFile
         undo.startPosition = filter.startPosition
         undo.stopPosition = filter.stopPosition
         undo.showsProgress = true
-        undo.tell = { [logLevel] line in LogLevel.notice.tell(line.onOneLine, tool: "flashback", threshold: logLevel) }
+        undo.logLine = { [logLevel] line in LogLevel.notice.logLine(line.onOneLine, tool: "flashback", threshold: logLevel) }
         if target.rewind, let url = target.apply { return try rewind(undo, at: url) }
         do throws(ToolError) {
             let server = try target.url.map { url throws(ToolError) in
-                try Target(url, passwordFile: passwordFile, isLogged: !target.disableLogBin) { tell(.warning, $0) }
+                try Target(url, passwordFile: passwordFile, isLogged: !target.disableLogBin) { logLine(.warning, $0) }
             }
             if let server, target.apply != nil { undo.runs = try RunProgress.all(on: server) }
-            undo.schema = try server?.schema(undo.rewrite) { [logLevel] in LogLevel.warning.tell($0, tool: "flashback", threshold: logLevel)
+            undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
+                LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
             }
             if let notIn {
                 let held = try HeldTransactions.ask(notIn, tokenFile: tokenFile, authority: tlsCa, logLevel: logLevel)
-                undo.tell("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to entry \(held.index)")
+                undo.logLine("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to entry \(held.index)")
                 undo.transactions.excluded = held.gtidSet
                 undo.mustBeTail = true
                 if let upstream = held.upstream {
@@ -205,7 +206,7 @@ struct Flashback: ParsableCommand {
             if let schema {
                 undo.schema = try SchemaStore(schema, passwordFile: passwordFile, tool: "flashback", rewrite: undo.rewrite) {
                     [logLevel] line in
-                    LogLevel.warning.tell(line.onOneLine, tool: "flashback", threshold: logLevel)
+                    LogLevel.warning.logLine(line.onOneLine, tool: "flashback", threshold: logLevel)
                 }
             }
             // Obstacles to SQL output, such as triggers, do not prevent a comparison.
@@ -214,7 +215,7 @@ struct Flashback: ParsableCommand {
                 undo.comparesRows = true
             }
             let (plan, verdict) = try undo.examine(inputs)
-            tell(verdict)
+            logLine(verdict)
             if let server, verdict.outcome == .reversible {
                 outcome = try work(undo, plan, on: server)
             } else {
@@ -230,20 +231,20 @@ struct Flashback: ParsableCommand {
     }
 
     private func report(_ error: ToolError) -> ExitCode {
-        tell(.error, "\(error)")
+        logLine(.error, "\(error)")
         return ExitCode(Self.exitCodes[error.code] ?? ExitCode.failure.rawValue)
     }
 
     private func rewind(_ undo: Undo, at url: String) throws(ExitCode) {
         let refusal: RewindRefusal?
         do throws(ToolError) {
-            var rewind = try Rewind(undo, tell: tell) { (isLogged) throws(ToolError) in
-                try Target(url, passwordFile: passwordFile, isLogged: isLogged) { tell(.warning, $0) }
+            var rewind = try Rewind(undo, logLine: logLine) { (isLogged) throws(ToolError) in
+                try Target(url, passwordFile: passwordFile, isLogged: isLogged) { logLine(.warning, $0) }
             }
             refusal = try rewind.run(inputs)
         } catch { throw report(error) }
         guard let refusal else { return }
-        tell(.error, refusal.text)
+        logLine(.error, refusal.text)
         throw ExitCode(Self.irreversibleExitCode)
     }
 
@@ -252,22 +253,22 @@ struct Flashback: ParsableCommand {
         let obstacles: [String]
         var needsNames = false
         if target.apply != nil {
-            obstacles = try undo.apply(plan, on: server, isDryRun: target.dryRun, tell: tell)
+            obstacles = try undo.apply(plan, on: server, isDryRun: target.dryRun, logLine: logLine)
         } else {
-            (obstacles, needsNames) = try undo.verify(plan, on: server, report: { print($0.onOneLine) }, tell: tell)
+            (obstacles, needsNames) = try undo.verify(plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
         }
-        for line in obstacles { tell(.error, line) }
+        for line in obstacles { logLine(.error, line) }
         return obstacles.isEmpty ? .reversible : needsNames ? .undecidable : .irreversible
     }
 
-    private func tell(_ verdict: Verdict) {
+    private func logLine(_ verdict: Verdict) {
         if check { return print(format == .json ? VerdictText.json(verdict) : VerdictText.text(verdict)) }
-        for warning in verdict.warnings { tell(.warning, warning) }
-        for line in VerdictText.lines(verdict) { tell(.error, line) }
+        for warning in verdict.warnings { logLine(.warning, warning) }
+        for line in VerdictText.lines(verdict) { logLine(.error, line) }
     }
 
-    private func tell(_ level: LogLevel, _ line: String) {
-        level.tell(line, tool: "flashback", threshold: level == .error ? .error : logLevel)
+    private func logLine(_ level: LogLevel, _ line: String) {
+        level.logLine(line, tool: "flashback", threshold: level == .error ? .error : logLevel)
     }
 }
 

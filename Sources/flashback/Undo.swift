@@ -44,7 +44,7 @@ struct Undo {
     /// The value of `--password-file`.
     var passwordFile: String?
     /// Writes a line to stderr.
-    var tell: (String) -> Void = { _ in }
+    var logLine: (String) -> Void = { _ in }
     var blockBytes = BlockList.defaultBlockBytes
 
     /// Threads that work on stretches at the same time.
@@ -66,7 +66,7 @@ struct Undo {
         // Changes that are kept matter, too.
         inputOptions.readsAll = true
         inputOptions.needsExactLog = true
-        inputOptions.tell = tell
+        inputOptions.logLine = logLine
         let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder)
         if let schema { try followDefinitions(in: inputs, files, schema) }
         let threads = Threads(threadCount, on: queue, options(Plan())) { [output, schema] in

@@ -159,7 +159,7 @@ struct KingbusNode: AsyncParsableCommand {
             LineLogHandler.setFormat(configuration.logFormat)
             let arguments = Array(CommandLine.arguments.dropFirst())
             try await Node.run(configuration) { try NodeConfiguration(Self.parse(arguments)) }
-        } catch let error as SetupError {
+        } catch let error as NodeError {
             LineLogHandler.report("\(error)")
             throw checkConfig ? ExitCode.validationFailure : ExitCode(error.exitCode)
         }

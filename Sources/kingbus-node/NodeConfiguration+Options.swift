@@ -9,7 +9,7 @@ import ToolArguments
 
 /// Reads the configuration from the command line, the environment and the configuration file.
 extension NodeConfiguration {
-    /// - Throws: ``SetupError`` that names the option that is wrong.
+    /// - Throws: ``NodeError`` that names the option that is wrong.
     init(_ command: KingbusNode) throws {
         hidePasswordsInArguments(CommandLine.unsafeArgv, count: Int(CommandLine.argc))
         let environment = ProcessInfo.processInfo.environment
@@ -19,13 +19,13 @@ extension NodeConfiguration {
         func address(_ flag: String?, _ option: String, default fallback: HostPort) throws -> HostPort {
             guard let text = text(flag, option) else { return fallback }
             guard let address = HostPort(parsing: text) else {
-                throw SetupError("--\(option) must be host:port, not \(text)", exitCode: 64)
+                throw NodeError("--\(option) must be host:port, not \(text)", exitCode: 64)
             }
             return address
         }
 
         name = text(command.name, "name") ?? Self.hostName
-        guard !name.isEmpty, name.utf8.count <= 255 else { throw SetupError("--name must have 1 to 255 bytes", exitCode: 64) }
+        guard !name.isEmpty, name.utf8.count <= 255 else { throw NodeError("--name must have 1 to 255 bytes", exitCode: 64) }
         dataDirectory = text(command.dataDir, "data-dir") ?? "./kingbus-data"
         initialCluster = try text(command.initialCluster, "initial-cluster").map(InitialCluster.init(parsing:))
         join = try text(command.join, "join").map(Self.joinURL)
@@ -46,7 +46,7 @@ extension NodeConfiguration {
                 guard !url.user.isEmpty else { throw CodecError(.invalid, at: 0, "it has no user, as in mysql://user@host:3306") }
                 return url.withoutPassword
             } catch {
-                throw SetupError("--upstream cannot be used: \(error.reason)", exitCode: 64)
+                throw NodeError("--upstream cannot be used: \(error.reason)", exitCode: 64)
             }
         }
         if let file = text(command.upstreamPasswordFile, "upstream-password-file") {
@@ -59,7 +59,7 @@ extension NodeConfiguration {
             upstreamPassword = SecretBytes(Array(password.utf8))
         }
         if let user = text(command.replicaUser, "replica-user") {
-            guard !user.isEmpty, user.utf8.count <= 96 else { throw SetupError("--replica-user must have 1 to 96 bytes", exitCode: 64) }
+            guard !user.isEmpty, user.utf8.count <= 96 else { throw NodeError("--replica-user must have 1 to 96 bytes", exitCode: 64) }
             let file = text(command.replicaPasswordFile, "replica-password-file")
             let password = try file.map { try Passwords.read(file: $0, option: "replica-password-file") } ?? SecretBytes([])
             if let objection = ReplicaPassword.objection(toByteCount: password.withBytes(\.count)) {
@@ -69,24 +69,24 @@ extension NodeConfiguration {
         }
         startSet = try text(command.startGtidSet, "start-gtid-set").map { text in
             do throws(CodecError) { return try GTIDSet(parsing: text.asTypedGTIDSet) } catch {
-                throw SetupError("--start-gtid-set is not a GTID set: \(error)", exitCode: 64)
+                throw NodeError("--start-gtid-set is not a GTID set: \(error)", exitCode: 64)
             }
         }
         serverID = command.serverId
         if serverID == nil, let value = sources.value("server-id") {
             guard let number = UInt32(value) else {
-                throw SetupError("--server-id must be a number from 1 to 4294967295, not \(value)", exitCode: 64)
+                throw NodeError("--server-id must be a number from 1 to 4294967295, not \(value)", exitCode: 64)
             }
             serverID = number
         }
-        guard serverID != 0 else { throw SetupError("--server-id must be a number from 1 to 4294967295", exitCode: 64) }
+        guard serverID != 0 else { throw NodeError("--server-id must be a number from 1 to 4294967295", exitCode: 64) }
         serverUUID = try text(command.serverUuid, "server-uuid").map { text in
             do throws(CodecError) { return try SourceID(parsing: text) } catch {
-                throw SetupError("--server-uuid is not a UUID: \(error)", exitCode: 64)
+                throw NodeError("--server-uuid is not a UUID: \(error)", exitCode: 64)
             }
         }
         segmentSize = try text(command.segmentSize, "segment-size").map { try Quantities.bytes($0, option: "segment-size") }
-        guard segmentSize ?? .max >= Self.minSegmentSize else { throw SetupError("--segment-size must be at least 1MiB", exitCode: 64) }
+        guard segmentSize ?? .max >= Self.minSegmentSize else { throw NodeError("--segment-size must be at least 1MiB", exitCode: 64) }
         retainBytes = try text(command.retainBytes, "retain-bytes").map { try Quantities.bytes($0, option: "retain-bytes") }
         retainAge = try text(command.retainAge, "retain-age").map { try Quantities.seconds($0, option: "retain-age") }
         minimumFree = try MinimumFree(parsing: text(command.minFree, "min-free") ?? "5%")
@@ -95,11 +95,11 @@ extension NodeConfiguration {
         heartbeatNanoseconds = try Quantities.nanoseconds(
             text(command.heartbeatInterval, "heartbeat-interval") ?? "100ms", option: "heartbeat-interval")
         guard heartbeatNanoseconds >= 1_000_000, electionTimeoutNanoseconds >= 2 * heartbeatNanoseconds else {
-            throw SetupError("--heartbeat-interval must be at least 1ms, and --election-timeout at least twice as long", exitCode: 64)
+            throw NodeError("--heartbeat-interval must be at least 1ms, and --election-timeout at least twice as long", exitCode: 64)
         }
         leaderPriority = command.leaderPriority ?? sources.value("leader-priority").map { Int($0) ?? -1 } ?? 50
         guard (0...100).contains(leaderPriority) else {
-            throw SetupError("--leader-priority must be a whole number from 0 to 100", exitCode: 64)
+            throw NodeError("--leader-priority must be a whole number from 0 to 100", exitCode: 64)
         }
         secretFile = text(command.secretFile, "secret-file") ?? dataDirectory + "/secret"
         peerTLS = try Self.peerTLS(
@@ -116,12 +116,12 @@ extension NodeConfiguration {
         isInsecure = try command.insecure || sources.flag("insecure")
         let level = text(command.logLevel, "log-level") ?? "info"
         guard let parsed = Logger.Level(rawValue: level.lowercased()) else {
-            throw SetupError("--log-level must be trace, debug, info, notice, warning, error or critical, not \(level)", exitCode: 64)
+            throw NodeError("--log-level must be trace, debug, info, notice, warning, error or critical, not \(level)", exitCode: 64)
         }
         logLevel = parsed
         let format = command.logFormat?.rawValue ?? sources.value("log-format") ?? "text"
         guard let logFormat = LogFormat(rawValue: format) else {
-            throw SetupError("--log-format must be text or json, not \(format)", exitCode: 64)
+            throw NodeError("--log-format must be text or json, not \(format)", exitCode: 64)
         }
         self.logFormat = logFormat
         try checkInitialCluster()
@@ -135,7 +135,7 @@ extension NodeConfiguration {
         if let scheme = ["http://", "https://"].first(where: rest.hasPrefix) { rest = rest.dropFirst(scheme.count) }
         if rest.hasSuffix("/") { rest = rest.dropLast() }
         guard rest.startIndex != text.startIndex, let address = HostPort(parsing: rest, defaultPort: 8707) else {
-            throw SetupError("--join must be http://host:8707 or https://host:8707, not \(text)", exitCode: 64)
+            throw NodeError("--join must be http://host:8707 or https://host:8707, not \(text)", exitCode: 64)
         }
         return text.prefix(upTo: rest.startIndex) + "\(address)"
     }
@@ -143,18 +143,18 @@ extension NodeConfiguration {
     private func checkJoin() throws {
         guard let join else { return }
         guard initialCluster == nil else {
-            throw SetupError(
+            throw NodeError(
                 "--join and --initial-cluster cannot be combined: --join is for a running cluster, --initial-cluster for a new one",
                 exitCode: 64)
         }
         guard !peerAdvertise.isWildcard else {
-            throw SetupError(
+            throw NodeError(
                 "--join \(join) gives the cluster this node's address, but nobody can connect to \(peerAdvertise): name an address of this machine with --peer-advertise",
                 exitCode: 64)
         }
         let address = join.split(separator: "/").last.flatMap { HostPort(parsing: $0, defaultPort: 0) }
         if peerListen.isLoopback, address?.isLoopback == false {
-            throw SetupError(
+            throw NodeError(
                 "--peer-listen \(peerListen) is reachable from this machine only, but the cluster of --join \(join) must connect to it",
                 exitCode: 64)
         }
@@ -163,13 +163,13 @@ extension NodeConfiguration {
     private func checkInitialCluster() throws {
         guard let initialCluster else { return }
         guard let own = initialCluster[name] else {
-            throw SetupError("--initial-cluster \(initialCluster) does not contain this node, whose --name is '\(name)'", exitCode: 64)
+            throw NodeError("--initial-cluster \(initialCluster) does not contain this node, whose --name is '\(name)'", exitCode: 64)
         }
         guard own == peerAdvertise else {
-            throw SetupError("--peer-advertise is \(peerAdvertise), but --initial-cluster says \(own) for '\(name)'", exitCode: 64)
+            throw NodeError("--peer-advertise is \(peerAdvertise), but --initial-cluster says \(own) for '\(name)'", exitCode: 64)
         }
         if peerListen.isLoopback, let other = initialCluster.entries.first(where: { !$0.address.isLoopback }) {
-            throw SetupError(
+            throw NodeError(
                 "--peer-listen \(peerListen) is reachable from this machine only, but '\(other.name)' at \(other.address) must connect to it",
                 exitCode: 64)
         }
@@ -179,17 +179,17 @@ extension NodeConfiguration {
     private func checkExposure() throws {
         guard !isInsecure else { return }
         if !peerListen.isLoopback, peerTLS == nil {
-            throw SetupError(
+            throw NodeError(
                 "--peer-listen \(peerListen) is reachable from other machines and needs --peer-tls-cert, --peer-tls-key and --peer-tls-ca (or --insecure)",
                 exitCode: 64)
         }
         if !mysqlListen.isLoopback, let user = replicaUser, user.password.isEmpty {
-            throw SetupError(
+            throw NodeError(
                 "--mysql-listen \(mysqlListen) is reachable from other machines, and --replica-user \(user.name) needs a password: --replica-password-file (or --insecure)",
                 exitCode: 64)
         }
         if !adminListen.isLoopback, adminTLS == nil || adminToken == nil {
-            throw SetupError(
+            throw NodeError(
                 "--admin-listen \(adminListen) is reachable from other machines and needs --admin-tls-cert, --admin-tls-key and --admin-token-file (or --insecure)",
                 exitCode: 64)
         }
@@ -199,7 +199,7 @@ extension NodeConfiguration {
         switch (certificate, key) {
         case (nil, nil): return nil
         case (let certificate?, let key?): return TLSFiles(certificate: certificate, key: key)
-        default: throw SetupError("--\(port)-tls-cert and --\(port)-tls-key must be given together", exitCode: 64)
+        default: throw NodeError("--\(port)-tls-cert and --\(port)-tls-key must be given together", exitCode: 64)
         }
     }
 
@@ -207,7 +207,7 @@ extension NodeConfiguration {
         switch (certificate, key, authority) {
         case (nil, nil, nil): return nil
         case (let certificate?, let key?, let authority?): return PeerTLSFiles(certificate: certificate, key: key, authority: authority)
-        default: throw SetupError("--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be given together", exitCode: 64)
+        default: throw NodeError("--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be given together", exitCode: 64)
         }
     }
 

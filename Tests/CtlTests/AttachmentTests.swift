@@ -11,7 +11,7 @@ import Testing
     private static let own = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 
     private func replica(_ executed: String = "\(source):1-20", version: String = "8.4.3") throws -> ReplicaServer {
-        var facts = ServerFacts()
+        var facts = ObservedServer()
         (facts.version, facts.serverID, facts.serverUUID) = (version, 7, Self.own)
         facts.variables = ["gtid_mode": "ON"]
         facts.executed = try GTIDSet(parsing: executed)

@@ -25,7 +25,7 @@ import Testing
     private static func ask(_ nodes: [Node], named: [String] = ["n1"], voters: [String] = ["n1", "n2", "n3"]) async throws(ClusterError)
         -> CommittedSet
     {
-        return try await CommittedSet.ask(named.map { "http://\($0)" }, patience: .milliseconds(150)) {
+        return try await CommittedSet.ask(named.map { "http://\($0)" }, timeout: .milliseconds(150)) {
             path, endpoint async throws(ClusterError) in
             guard let node = nodes.first(where: { "http://\($0.address ?? $0.name)" == endpoint && $0.isReachable }) else {
                 throw ClusterError(.unreachable, endpoint)

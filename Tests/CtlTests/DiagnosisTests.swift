@@ -8,7 +8,7 @@ import Testing
 /// What `doctor` finds wrong with a server.
 @Suite struct DiagnosisTests {
     /// A server on which nothing is to be done, with changes. A value of nil removes a variable.
-    private func server(_ changes: [String: String?] = [:]) -> ServerFacts {
+    private func server(_ changes: [String: String?] = [:]) -> ObservedServer {
         var variables = [
             "version": "8.4.3", "gtid_mode": "ON", "enforce_gtid_consistency": "ON", "log_bin": "ON", "binlog_format": "ROW",
             "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "binlog_checksum": "CRC32", "log_replica_updates": "ON",
@@ -17,7 +17,7 @@ import Testing
             "rpl_semi_sync_source_wait_no_replica": "ON", "rpl_semi_sync_source_wait_for_replica_count": "1",
         ]
         for (name, value) in changes { variables[name] = value }
-        var facts = ServerFacts()
+        var facts = ObservedServer()
         facts.variables = variables
         facts.version = variables["version"] ?? ""
         facts.waitsForACK = facts[Requirement.semiSyncSwitch] == "ON"
@@ -26,7 +26,7 @@ import Testing
         return facts
     }
 
-    private func findings(_ server: ServerFacts) -> [Diagnosis.Finding] { Diagnosis(of: server).findings }
+    private func findings(_ server: ObservedServer) -> [Diagnosis.Finding] { Diagnosis(of: server).findings }
 
     @Test("on a server that is set up as it should be, nothing is to be done")
     func healthy() {
@@ -40,7 +40,7 @@ import Testing
             ("gtid_mode", "OFF_PERMISSIVE", true, ["SET PERSIST gtid_mode = ON_PERMISSIVE", "SET PERSIST gtid_mode = ON"]),
             ("enforce_gtid_consistency", "WARN", true, ["SET PERSIST enforce_gtid_consistency = ON"]),
             ("log_bin", "OFF", true, []),
-            ("server_id", "0", true, ["SET PERSIST server_id = \(ServerFacts().unusedServerID)"]),
+            ("server_id", "0", true, ["SET PERSIST server_id = \(ObservedServer().unusedServerID)"]),
             ("binlog_format", "MIXED", true, ["SET PERSIST binlog_format = ROW"]),
             ("binlog_row_image", "MINIMAL", false, ["SET PERSIST binlog_row_image = FULL"]),
             ("binlog_row_metadata", "MINIMAL", false, ["SET PERSIST binlog_row_metadata = FULL"]),

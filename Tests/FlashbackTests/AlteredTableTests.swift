@@ -48,7 +48,7 @@ import ToolArguments
 
     private static func schema(_ text: String) throws -> SchemaStore {
         let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(text.utf8)), knowsForeignKeys: true)
-        return SchemaStore(database, of: "today", isLive: true, tell: { _ in })
+        return SchemaStore(database, of: "today", isLive: true, logLine: { _ in })
     }
 
     /// The statements that undo a script's rows, or the obstacles without their places; empty if a binlog undoes them.

@@ -82,7 +82,7 @@ import ToolArguments
         ] {
             var undo = try Self.undo(.sql, "shop->copy")
             let path = try folder.write(Array(schema.utf8), "schema.sql")
-            undo.schema = try SchemaStore(path, passwordFile: nil, tool: "", rewrite: undo.rewrite, tell: { _ in })
+            undo.schema = try SchemaStore(path, passwordFile: nil, tool: "", rewrite: undo.rewrite, logLine: { _ in })
             let text = String(decoding: try folder.undo(script, undo), as: UTF8.self)
             #expect(text.contains("INSERT INTO `copy`.`a` (`\(column)`) VALUES (3);"))
         }

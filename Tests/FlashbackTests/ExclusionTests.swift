@@ -52,7 +52,7 @@ import Testing
             var undo = Undo(output: .binlog)
             undo.rows = try FilterOptions.parse(arguments).rows()
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)
-            undo.schema = SchemaStore(database, of: "mysql://db", isLive: true, tell: { _ in })
+            undo.schema = SchemaStore(database, of: "mysql://db", isLive: true, logLine: { _ in })
             let folder = try TemporaryFolder()
             return try undo.examine([folder.write(script.bytes)]).verdict.warnings.filter { $0.contains("rows that are gone (`fk`)") }
         }

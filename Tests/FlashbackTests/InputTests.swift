@@ -49,7 +49,7 @@ import ToolArguments
         var told: [String] = []
         var undo = Undo(output: .binlog)
         undo.temporaryFolder = folder.path("")
-        undo.tell = { told.append($0) }
+        undo.logLine = { told.append($0) }
         let verdict = try Self.examine(piped: bytes, at: folder.path("pipe"), undo)
         #expect(verdict.outcome == .reversible && verdict.transactionCount == 1)
         #expect(told.count == 1 && told[0].hasPrefix("\(bytes.count) bytes of the input were copied into "))
@@ -69,7 +69,7 @@ import ToolArguments
         var undo = Undo.rowsOnly
         undo.temporaryFolder = folder.path("")
         let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.a (id tinyint, PRIMARY KEY (id))".utf8))
-        undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, tell: { _ in })
+        undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
         let path = folder.path("pipe")
         let reasons = try Self.examine(piped: script.bytes, at: path, undo).blockers.map(\.reason)
         let reason = "`v` of `shop`.`a` is gone: ALTER TABLE a DROP COLUMN v (\(path) at byte "

@@ -14,7 +14,7 @@ import TestSupport
         undo.rows.changes = [.delete]
         undo.schema = try schema.map { text in
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(text.utf8)), knowsForeignKeys: true)
-            return SchemaStore(database, of: "mysql://db", isLive: true, tell: { _ in })
+            return SchemaStore(database, of: "mysql://db", isLive: true, logLine: { _ in })
         }
         return undo
     }

@@ -105,7 +105,7 @@ import TestSupport
         func examine(_ runs: [String: RunProgress.State] = [:]) throws -> (reasons: [String], tables: [String]) {
             let folder = try TemporaryFolder()
             var undo = Undo()
-            undo.schema = SchemaStore(schema, of: "mysql://db", isLive: true, tell: { _ in })
+            undo.schema = SchemaStore(schema, of: "mysql://db", isLive: true, logLine: { _ in })
             undo.runs = runs
             let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
             return (verdict.blockers.map(\.reason), try undo.survey(plan).tables.keys.map(\.table))

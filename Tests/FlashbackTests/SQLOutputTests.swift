@@ -130,7 +130,7 @@ import TestSupport
         undo.output = .sql
         undo.schema = try definition.map { definition in
             let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.t (\(definition))".utf8))
-            return SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, tell: { _ in })
+            return SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
         }
         let text = String(decoding: try folder.undo(script, undo), as: UTF8.self)
         return text.matches(of: #/`x`\S*/#).map { String($0.output) }.reversed()

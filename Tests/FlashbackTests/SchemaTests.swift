@@ -10,10 +10,10 @@ import TestSupport
     private static func store(_ text: String, isLive: Bool = true) throws -> SchemaStore {
         guard isLive else {
             let folder = try TemporaryFolder()
-            return try SchemaStore(folder.write(Array(text.utf8), "schema.sql"), passwordFile: nil, tool: "", tell: { _ in })
+            return try SchemaStore(folder.write(Array(text.utf8), "schema.sql"), passwordFile: nil, tool: "", logLine: { _ in })
         }
         let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(text.utf8)), knowsForeignKeys: true)
-        return SchemaStore(database, of: "mysql://db", isLive: true, tell: { _ in })
+        return SchemaStore(database, of: "mysql://db", isLive: true, logLine: { _ in })
     }
 
     private static func verdict(

@@ -26,7 +26,7 @@ import TestSupport
         undo.schema = try schema.map {
             SchemaStore(
                 DatabaseSchema(tables: try TableSchema.tables(parsing: Array($0.utf8)), knowsForeignKeys: true), of: "schema", isLive: true,
-                tell: { _ in })
+                logLine: { _ in })
         }
         return undo
     }

@@ -44,7 +44,7 @@ import TestSupport
         let definition = "CREATE TABLE shop.t (id tinyint, e enum('a','b'), x float(8,2), PRIMARY KEY (id))"
         let tables = try TableSchema.tables(parsing: Array(definition.utf8))
         var undo = Undo()
-        undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, tell: { _ in })
+        undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
         let folder = try TemporaryFolder()
         let counts = CountingOutput.Counts()
         let plan = try undo.examine([folder.write(script.bytes)]).plan

@@ -146,7 +146,7 @@ import ToolArguments
         var described = try Self.undo("v=10")
         let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.a (id tinyint, v tinyint)".utf8))
         described.schema = SchemaStore(
-            DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "schema", isLive: true, tell: { _ in })
+            DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "schema", isLive: true, logLine: { _ in })
         for undo in [described, try Self.undo("@2=10")] {
             #expect(try undo.examine([path]).verdict.outcome == .reversible)
             try undo.undo([path], to: folder.path("undo"))

@@ -16,11 +16,11 @@ import ToolArguments
         _ paths: [String], schema text: String, readAt time: UInt32? = nil, format: PrintOptions.Format = .json
     ) throws -> (shown: Inspected, told: [String]) {
         let told = Mutex<[String]>([])
-        let tell = { (line: String) in told.withLock { $0.append(line) } }
+        let logLine = { (line: String) in told.withLock { $0.append(line) } }
         let schema = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(text.utf8)), knowsForeignKeys: true)
         var options = InspectOptions(print: PrintOptions(format: format))
-        options.print.schema = SchemaStore(schema, of: "today", isLive: false, time: time, tell: tell)
-        options.tell = tell
+        options.print.schema = SchemaStore(schema, of: "today", isLive: false, time: time, logLine: logLine)
+        options.logLine = logLine
         return (try Inspected(paths, options), told.withLock { $0 })
     }
 
@@ -175,7 +175,7 @@ import ToolArguments
     /// A schema that takes the statements of a log while the log is read.
     private static func watching(_ text: String, maxBytes: Int = SchemaStore.maxWatchedBytes) throws -> SchemaStore {
         let schema = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(text.utf8)), knowsForeignKeys: true)
-        let store = SchemaStore(schema, of: "today", isLive: false, time: 5, tell: { _ in })
+        let store = SchemaStore(schema, of: "today", isLive: false, time: 5, logLine: { _ in })
         store.watch(maxBytes: maxBytes)
         return store
     }

@@ -48,7 +48,7 @@ import ToolArguments
             let directory = try SampleDirectory()
             try directory.write(commit: commit)
             var (options, lines) = (options, [String]())
-            options.tell = { lines.append($0) }
+            options.logLine = { lines.append($0) }
             #expect(try Inspected([directory.path], options).error == nil)
             return lines.filter { $0.contains("the events after entry 7 are left out") }
         }
@@ -65,10 +65,10 @@ import ToolArguments
         let log = try Log.open(directory: directory.path, options: LogOptions(name: "n1"))
         defer { log.stop() }
         log.noteCommit(9)
-        #expect(try LogBounds.read(directory.path, patience: .zero).bounds.visible == 7)
+        #expect(try LogBounds.read(directory.path, timeout: .zero).bounds.visible == 7)
         // The append thread marks the commit after a moment without writes.
         log.start(completion: { _ in }, failure: { Issue.record("\($0)") })
-        let bounds = try LogBounds.read(directory.path, patience: .seconds(600)).bounds
+        let bounds = try LogBounds.read(directory.path, timeout: .seconds(600)).bounds
         #expect(bounds.visible == 9 && bounds.omission == nil)
     }
 
@@ -93,7 +93,7 @@ import ToolArguments
             try FileManager.default.setAttributes([.modificationDate: time], ofItemAtPath: directory.lastSegment)
         }
         let began = ContinuousClock.now
-        let bounds = try LogBounds.read(directory.path, patience: .seconds(300)).bounds
+        let bounds = try LogBounds.read(directory.path, timeout: .seconds(300)).bounds
         #expect(bounds.visible == 7 && bounds.omission != nil && began.duration(to: .now) < .seconds(200))
     }
 

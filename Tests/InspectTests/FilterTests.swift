@@ -61,7 +61,7 @@ import ToolArguments
             let told = Mutex<[String]>([])
             var options = InspectOptions(threadCount: 2)
             options.print.rows.conditions = [try RowCondition(parsing: condition)]
-            options.print.notices = OnceTold { line in told.withLock { $0.append(line) } }
+            options.print.notices = WarnOnce { line in told.withLock { $0.append(line) } }
             #expect(try Inspected([path], options).rows.count == (toldCount == 0 ? 3 : 0))
             let lines = told.withLock { $0 }
             #expect(lines.count == toldCount && lines.allSatisfy { $0.contains("name them with --schema") })
@@ -97,7 +97,7 @@ import ToolArguments
         var options = InspectOptions(print: PrintOptions(format: .json))
         try change(&options.print.rows)
         // Messages about the file begin with its path.
-        options.tell = { if !$0.hasPrefix("/") { lines.append($0) } }
+        options.logLine = { if !$0.hasPrefix("/") { lines.append($0) } }
         let error = try Inspected([Corpus.path("rows-mysql-9.7.4-full.000001")], options).error
         return (lines, error)
     }

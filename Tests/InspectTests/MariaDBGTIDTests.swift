@@ -15,7 +15,7 @@ import ToolArguments
         final class Told { var lines: [String] = [] }
         let told = Told()
         var options = options
-        options.tell = { told.lines.append($0) }
+        options.logLine = { told.lines.append($0) }
         return (try Inspected(paths, options), told.lines)
     }
 

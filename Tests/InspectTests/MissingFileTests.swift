@@ -38,7 +38,7 @@ import ToolArguments
         final class Told { var lines: [String] = [] }
         let told = Told()
         var options = InspectOptions(filter: filter)
-        options.tell = { told.lines.append($0) }
+        options.logLine = { told.lines.append($0) }
         let shown = try Inspected([log.path], options)
         let transactions = shown.events.filter { $0.contains("Gtid") }.compactMap { line in
             line.range(of: "9562:").flatMap { Int(line[$0.upperBound...].prefix(while: \.isNumber)) }

@@ -16,7 +16,7 @@ import ToolArguments
         final class Told { var lines: [String] = [] }
         let told = Told()
         var options = InspectOptions(print: PrintOptions(format: format, rows: rows), verify: verify, threadCount: threads)
-        options.tell = { told.lines.append($0) }
+        options.logLine = { told.lines.append($0) }
         return (try Inspected(paths, options), told.lines)
     }
 

@@ -60,10 +60,10 @@ import ToolArguments
     func manyMissingTables() throws {
         let told = Told()
         let store = try store(Array(Self.table.utf8), told: told)
-        for number in 0..<2 * OnceTold.maxCount { _ = try names(store, table: "t\(number / 2)") }
-        #expect(told.lines.count == OnceTold.maxCount + 1)
+        for number in 0..<2 * WarnOnce.maxCount { _ = try names(store, table: "t\(number / 2)") }
+        #expect(told.lines.count == WarnOnce.maxCount + 1)
         for number in 0..<10 { _ = try names(store, table: "u\(number)") }
-        #expect(told.lines.count == OnceTold.maxCount + 1)
+        #expect(told.lines.count == WarnOnce.maxCount + 1)
     }
 
     @Test("if a user may not see any table, one message names the missing privilege")

@@ -12,7 +12,7 @@ import TestSupport
     private func inspect(_ file: ScriptedFile, _ options: PrintOptions) throws -> (lines: [String], told: [String]) {
         let told = Mutex<[String]>([])
         var options = InspectOptions(print: options)
-        options.print.notices = OnceTold { line in told.withLock { $0.append(line) } }
+        options.print.notices = WarnOnce { line in told.withLock { $0.append(line) } }
         let folder = try TemporaryFolder()
         let shown = try Inspected([try folder.write(file.bytes)], options)
         #expect(shown.error == nil)

@@ -29,7 +29,7 @@ import TestSupport
     }
 
     private func submit(_ log: Log) throws {
-        log.submit(LogWrite(truncateAfter: 8, beginsAnew: true, entries: Array(full.entries[19..<24])))
+        log.submit(LogWrite(truncateAfter: 8, installsSnapshot: true, entries: Array(full.entries[19..<24])))
         #expect(try log.step().map(\.lastIndex) == [24])
     }
 
@@ -74,7 +74,7 @@ import TestSupport
     func readers() throws {
         let (_, log) = try behind(through: 21)
         let segments = log.catalog.segments()
-        log.submit(LogWrite(truncateAfter: 6, beginsAnew: true, entries: Array(full.entries[22...])))
+        log.submit(LogWrite(truncateAfter: 6, installsSnapshot: true, entries: Array(full.entries[22...])))
         _ = try log.step()
         var indexes: [UInt64] = []
         for segment in segments[..<2] {
@@ -103,7 +103,7 @@ import TestSupport
             let fileSystem = SimulatedFileSystem()
             let log = try openLog(fileSystem)
             fileSystem.die(afterOperations: operations)
-            log.submit(LogWrite(hardState: StoredHardState(term: 1), beginsAnew: true, entries: Array(full.entries[19...])))
+            log.submit(LogWrite(hardState: StoredHardState(term: 1), installsSnapshot: true, entries: Array(full.entries[19...])))
             let isDone = (try? log.step()) != nil
             fileSystem.crash(survival)
             let again = try openLog(fileSystem)
@@ -133,10 +133,10 @@ import TestSupport
         var found: [UInt64: Int] = [:]
         for operations in 1... {
             let (fileSystem, log, held) = try purged()
-            log.submit(LogWrite(beginsAnew: true, entries: Array(full.entries[19..<21])))
+            log.submit(LogWrite(installsSnapshot: true, entries: Array(full.entries[19..<21])))
             _ = try log.step()
             fileSystem.die(afterOperations: operations)
-            log.submit(LogWrite(truncateAfter: 20, beginsAnew: true, entries: Array(full.entries[22...])))
+            log.submit(LogWrite(truncateAfter: 20, installsSnapshot: true, entries: Array(full.entries[22...])))
             let isDone = (try? log.step()) != nil
             withExtendedLifetime(held) {}
             fileSystem.crash(survival)
@@ -154,7 +154,7 @@ import TestSupport
         let (fileSystem, log, held) = try purged()
         var full = full
         full.append(.purge, [23, 0, 0, 0, 0, 0, 0, 0])
-        log.submit(LogWrite(beginsAnew: true, entries: Array(full.entries[19...])))
+        log.submit(LogWrite(installsSnapshot: true, entries: Array(full.entries[19...])))
         _ = try log.step()
         log.catalog.purge(below: 23)
         _ = try log.step()

@@ -10,7 +10,7 @@ import Testing
     private static func read(_ source: FakeSource, told: Record<[String]> = Record([])) throws -> (bytes: [UInt8], files: Int) {
         let server = FakeServer { try source.serve($0) }
         let binlog = try ServerBinlog(
-            at: try server.url(), password: nil, follows: true, tell: { line in told.change { $0.append(line) } })
+            at: try server.url(), password: nil, follows: true, logLine: { line in told.change { $0.append(line) } })
         var bytes: [UInt8] = []
         var files = 0
         var piece = [UInt8](repeating: 0, count: 1000)
@@ -94,7 +94,7 @@ import Testing
         var server: FakeServer? = FakeServer { try source.serve($0) }
         let binlog = try ServerBinlog(
             at: try #require(server).url(), password: nil, follows: true, stopper: stopper,
-            tell: { _ in
+            logLine: { _ in
                 Thread.detachNewThread {
                     usleep(300_000)
                     stopper.stop()

@@ -23,7 +23,7 @@ extension Simulation {
         guard life.consensus.appliedIndex == life.consensus.raft.log.lastIndex, reachable(from: node).count == nodes.count - 1 else {
             return later(50_000) { $0.putBack(copy, node, id) }
         }
-        tell(life)
+        logLine(life)
         end(node, .kill)
         note(node, "gets an older copy of its data directory")
         node.disk = copy
@@ -31,7 +31,7 @@ extension Simulation {
     }
 
     /// Reports the state of a node's data directory to the others. One of them may notice only now that the directory is an older copy.
-    func tell(_ life: Life) {
+    func logLine(_ life: Life) {
         let node = life.node
         let kept = min(life.consensus.raft.durableIndex, life.consensus.appliedIndex)
         for other in reachable(from: node) {

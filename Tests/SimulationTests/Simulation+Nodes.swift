@@ -147,7 +147,7 @@ extension Simulation {
                 simulation.note(life.node, "by its clock is \(life.consensus.raft.role) in term \(life.consensus.raft.term)")
             }
             if !wasTransferring, life.consensus.raft.isTransferring { simulation.oracle.totals.stallTransfers += 1 }
-            if simulation.chance(5) { simulation.tell(life) }
+            if simulation.chance(5) { simulation.logLine(life) }
             if simulation.chance(5) { simulation.raiseLevel(life) }
             if simulation.chance(4) { simulation.read(life) }
             if simulation.chance(3) { simulation.askForRead(life) }

@@ -73,13 +73,13 @@ extension Simulation {
             }
             note(node, "finds damage in the file of entry \(index)")
             life.damaged.insert(index)
-            judgeVote(life)
+            updateMayVote(life)
             later(draw(1000...Self.interval), on: life) { $0.mend(index, of: $1) }
         }
     }
 
     /// Lets a node with a damaged log neither vote nor lead if the others are a majority, as `Node` does.
-    private func judgeVote(_ life: Life) {
+    private func updateMayVote(_ life: Life) {
         let voters = life.consensus.committed.snapshot.state.membership.members.filter { $0.role != .learner }
         let sound = voters.filter { voter in
             nodes.contains { $0 !== life.node && $0.id == memberID(voter) && $0.life?.damaged.isEmpty ?? false }
@@ -94,17 +94,17 @@ extension Simulation {
 
     private func mend(_ index: UInt64, of life: Life) {
         let node = life.node
-        judgeVote(life)
+        updateMayVote(life)
         guard let contents = life.log.catalog.closedSegment(at: index)?.contents else {
             forget(index, of: life)
-            return judgeVote(life)
+            return updateMayVote(life)
         }
         do {
             let incoming = try life.log.incomingSegment(contents)
             guard try take(incoming, for: node) else { return later(Self.interval, on: life) { $0.mend(index, of: $1) } }
             if try life.log.install(incoming) { repaired(node, index) }
             forget(index, of: life)
-            judgeVote(life)
+            updateMayVote(life)
         } catch {
             if !endIfDead(life, "\(error)") { later(Self.interval, on: life) { $0.mend(index, of: $1) } }
         }

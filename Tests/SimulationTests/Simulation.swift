@@ -46,7 +46,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
     }
 
     /// The cluster must be complete again this long after the end of the faults, in microseconds.
-    private static let patience: UInt64 = 60_000_000
+    private static let livenessTimeout: UInt64 = 60_000_000
     private static let checkInterval: UInt64 = 200_000
 
     /// - Parameter adjust: changes the plan that comes from the seed.
@@ -179,8 +179,8 @@ final class Simulation: @unchecked Sendable {  // One thread.
             isOver = true
             return
         }
-        guard now < start + Self.patience else {
-            return fail(Violation("liveness: \(missing), \(Self.patience / 1_000_000) s after the end of all faults"))
+        guard now < start + Self.livenessTimeout else {
+            return fail(Violation("liveness: \(missing), \(Self.livenessTimeout / 1_000_000) s after the end of all faults"))
         }
         later(Self.checkInterval) { $0.check(since: start) }
     }

@@ -6,9 +6,9 @@ package final class TableCondition: Sendable {
     let expression: LogicalExpression<ColumnTest>?
     /// The columns that are compared, and their names in the conditions.
     package let columns: [(index: Int, name: String)]
-    let sightings: FilterSightings
+    let sightings: FilterMatches
 
-    init(_ expressions: [LogicalExpression<ColumnTest>], columns: [(index: Int, name: String)], _ sightings: FilterSightings) {
+    init(_ expressions: [LogicalExpression<ColumnTest>], columns: [(index: Int, name: String)], _ sightings: FilterMatches) {
         expression = expressions.count > 1 ? .all(expressions) : expressions.first
         self.columns = columns
         self.sightings = sightings

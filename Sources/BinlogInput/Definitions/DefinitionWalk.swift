@@ -7,7 +7,7 @@ import ToolArguments
 /// the definition of a table at an earlier time, all later changes of the table must be known. This reads event headers and QUERY events,
 /// and skips everything else.
 ///
-///     let log = DefinitionWalk.read([.file("binlog.000012"), .file("binlog.000013")], into: log, meter: nil, tell: tell)
+///     let log = DefinitionWalk.read([.file("binlog.000012"), .file("binlog.000013")], into: log, meter: nil, logLine: logLine)
 package struct DefinitionWalk {
     /// An input of the walk.
     package enum Source {
@@ -22,7 +22,7 @@ package struct DefinitionWalk {
 
     private var log: DefinitionLog
     private let meter: ProgressMeter?
-    private let tell: (String) -> Void
+    private let logLine: (String) -> Void
     /// The normal names of the files that were read.
     private var done: Set<String> = []
     /// The name of the next file, from the ROTATE event at the end of the last file; nil if there is no such event.
@@ -30,7 +30,7 @@ package struct DefinitionWalk {
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
     /// Whether it was reported that some statements are not known.
-    private var hasToldOfGap = false
+    private var hasReportedGap = false
     /// How many bytes of the files after the last input may still be read.
     private var laterBytes: UInt64
 
@@ -41,12 +41,12 @@ package struct DefinitionWalk {
     /// - Parameters:
     ///   - log: takes the statements.
     ///   - maxLaterBytes: The maximum number of bytes to read from the files after the last source. Only whole files are read.
-    ///   - tell: Takes one line if files of the log are missing, damaged or not read.
+    ///   - logLine: Takes one line if files of the log are missing, damaged or not read.
     package static func read(
         _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, meter: ProgressMeter?,
-        tell: @escaping (String) -> Void
+        logLine: @escaping (String) -> Void
     ) -> DefinitionLog {
-        var walk = DefinitionWalk(log: log, maxLaterBytes: maxLaterBytes, meter: meter, tell: tell)
+        var walk = DefinitionWalk(log: log, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
         for source in sources {
             switch source {
             case .copy(let path, let copy): walk.readFile(path, reading: copy)
@@ -55,21 +55,21 @@ package struct DefinitionWalk {
             }
         }
         if case .file(let path)? = sources.last { walk.readFollowing(path, among: sources) }
-        if let next = walk.nextFile { walk.tellGap("\(next) of the same binlog does not exist") }
+        if let next = walk.nextFile { walk.reportGap("\(next) of the same binlog does not exist") }
         return walk.log
     }
 
-    private init(log: DefinitionLog, maxLaterBytes: UInt64, meter: ProgressMeter?, tell: @escaping (String) -> Void) {
+    private init(log: DefinitionLog, maxLaterBytes: UInt64, meter: ProgressMeter?, logLine: @escaping (String) -> Void) {
         self.log = log
         laterBytes = maxLaterBytes
         self.meter = meter
-        self.tell = tell
+        self.logLine = logLine
     }
 
-    private mutating func tellGap(_ reason: String) {
-        guard !hasToldOfGap else { return }
-        hasToldOfGap = true
-        tell("\(reason): if tables were altered in it, --schema may name the wrong columns")
+    private mutating func reportGap(_ reason: String) {
+        guard !hasReportedGap else { return }
+        hasReportedGap = true
+        logLine("\(reason): if tables were altered in it, --schema may name the wrong columns")
     }
 
     /// Whether a file after the last input may be read. If not, this is reported.
@@ -78,7 +78,7 @@ package struct DefinitionWalk {
         let size = stat(path, &status) == 0 ? UInt64(clamping: status.st_size) : 0
         guard size <= laterBytes else {
             nextFile = nil
-            tellGap("\(path) and the files after it are not searched for changes of tables")
+            reportGap("\(path) and the files after it are not searched for changes of tables")
             return false
         }
         laterBytes -= size
@@ -106,7 +106,7 @@ package struct DefinitionWalk {
             guard let end = NumberedName(ofFile: next)?.number, var between = Self.next(after: file) else { continue }
             while let name = NumberedName(between), name.number < end, let following = name.next {
                 guard let file = InputName.existing(between) else {
-                    tellGap("\(between) of the same binlog does not exist")
+                    reportGap("\(between) of the same binlog does not exist")
                     break
                 }
                 readFile(file, isInput: false)
@@ -148,7 +148,7 @@ package struct DefinitionWalk {
         nextFile = nil
         do throws(ToolError) { try read(copy ?? path, within: bounds) } catch {
             nextFile = nil
-            if !isInput { tellGap("\(error)") }
+            if !isInput { reportGap("\(error)") }
         }
     }
 

@@ -14,7 +14,7 @@ package struct RowFilter: Sendable {
     /// All of them must match one of a row's images.
     package var conditions: [RowCondition] = []
     /// Shared by all copies of the filter.
-    package let sightings = FilterSightings()
+    package let sightings = FilterMatches()
 
     package init(
         databases: [Glob] = [], tables: [TablePattern] = [], changes: Set<ChangeKind> = [], conditions: [RowCondition] = []

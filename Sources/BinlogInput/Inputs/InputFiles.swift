@@ -24,7 +24,7 @@ package struct InputOptions {
     /// Ends the waiting.
     package var stopper = Stopper()
     /// Writes a line to stderr.
-    package var tell: (String) -> Void = { _ in }
+    package var logLine: (String) -> Void = { _ in }
 
     package init(tool: String) { self.tool = tool }
 }
@@ -159,14 +159,14 @@ package final class InputFiles {
 
     private static func open(_ url: MySQLURL, _ options: InputOptions) throws(ClientError) -> ServerBinlog {
         let credentials = try Credentials(for: url, passwordFile: options.passwordFile)
-        if let warning = credentials.warning { options.tell(warning) }
+        if let warning = credentials.warning { options.logLine(warning) }
         let selection = options.readsAll ? TransactionFilter() : options.selection
         let wanted = ServerBinlog.Wanted(file: url.path, included: selection.included, excluded: selection.excluded)
         var connection = MySQLConnection.Options()
         connection.programName = options.tool
         return try ServerBinlog(
             at: credentials.url, password: credentials.password, wanted: wanted, follows: options.follows, options: connection,
-            stopper: options.stopper, tell: options.tell)
+            stopper: options.stopper, logLine: options.logLine)
     }
 
     private func nextFile(of binlog: ServerBinlog, _ url: MySQLURL) throws(ToolError) -> InputFile? {

@@ -24,7 +24,7 @@ final class SegmentSeries {
 
     private static func list(_ directory: String, _ options: InputOptions) throws(ToolError) -> (StoredLog, LogBounds) {
         // A log that is followed shows later commits anyway.
-        try LogBounds.read(directory, showsRest: options.showsUncommitted, patience: options.follows ? .zero : LogBounds.commitPatience)
+        try LogBounds.read(directory, showsRest: options.showsUncommitted, timeout: options.follows ? .zero : LogBounds.commitTimeout)
     }
 
     /// The next segment that may have selected transactions; nil after the last one.
@@ -90,7 +90,7 @@ final class SegmentSeries {
             error.hint = "to read the other files, name them: they are in \(log.path)/segments"
             throw error
         }
-        options.tell("\(error); it had none of the selected transactions")
+        options.logLine("\(error); it had none of the selected transactions")
         progress.last = segment.firstIndex - 1
         progress.complete = progress.last
     }
@@ -116,7 +116,7 @@ final class SegmentSeries {
                 "if it was copied while the node ran, copy it again, the file hardstate first; otherwise the node cannot start with it and "
                 + "must rejoin with an empty directory")
         guard !options.needsExactLog, let base, options.selection.isSatisfied(before: base.executed) else { throw error }
-        options.tell("\(error)")
+        options.logLine("\(error)")
     }
 
     private func isShort(_ bounds: LogBounds) -> Bool { end(bounds) < needed(bounds) }

@@ -1,13 +1,13 @@
 extension TableHistory {
-    func fate(of map: TableMapEvent, after count: Int) throws(TableLives.Gap) -> TableFate {
+    func fate(of map: TableMapEvent, after count: Int) throws(TableLineage.Gap) -> TableFate {
         try checkFull()
         let firstName = name(map.database, map.table)
         var lastName = firstName
-        var steps: [TableLives.Step] = []
+        var steps: [TableLineage.Step] = []
         var emptied: Int?
         switch lives.find(lastName, after: count) {
         case .unchanged: break
-        case .none(let statement): throw TableLives.Gap("the log does not say who created the table after that", by: statement)
+        case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
         case .gone(let statement): return dropped(by: statement, lastName, after: count)
         case .life(let life):
             if let statement = lives.replacement(of: life, named: firstName, after: count) { return .replaced(by: statements[statement]) }
@@ -19,18 +19,18 @@ extension TableHistory {
         }
         let schema = schema(of: lastName)?.withPeriodColumns
         let beginning: TableLayout
-        do throws(TableLives.Gap) { beginning = try layout(of: map, after: count) } catch {
+        do throws(TableLineage.Gap) { beginning = try layout(of: map, after: count) } catch {
             // The names of the columns are not known. Statements that do not name columns can still be applied.
             guard schema == nil else { throw error }
             beginning = TableLayout(numbered: map)
         }
-        var end = Result<TableLayout, TableLives.Gap>.success(beginning.untouched)
+        var end = Result<TableLayout, TableLineage.Gap>.success(beginning.untouched)
         for step in steps { end = end.applying(step) }
         var layout = try end.get()
         if let schema {
             let visible = layout.columns.indices.filter { !layout.columns[$0].isHidden }
             guard visible.map({ layout.columns[$0].key }) == schema.columns.map({ $0.name.lowercased() }) else {
-                throw TableLives.Gap(
+                throw TableLineage.Gap(
                     steps.isEmpty
                         ? "the schema of today has other columns, and no statement of the log says why"
                         : "the statements of the log lead to other columns than the schema of today has")
@@ -50,7 +50,7 @@ extension TableHistory {
             if let place = places[index] {
                 fates.append(.kept(kept(column, index, first[index], layout.columns[place], at: place)))
             } else {
-                guard let statement = layout.dropped[index] else { throw TableLives.Gap("column \(index + 1) cannot be followed") }
+                guard let statement = layout.dropped[index] else { throw TableLineage.Gap("column \(index + 1) cannot be followed") }
                 fates.append(.dropped(by: statements[statement]))
             }
         }

@@ -27,7 +27,7 @@ public struct TableHistory: Sendable {
     public static let maxBytes = 128 << 20
 
     private(set) var statements: [LoggedStatement] = []
-    private(set) var lives = TableLives()
+    private(set) var lives = TableLineage()
     let today: [TableName: TableSchema]
     private let foldsTableNames: Bool
     /// The new names that RENAME gave to tables, by the same names in lowercase. Empty unless table names are compared without letter case.
@@ -85,7 +85,7 @@ public struct TableHistory: Sendable {
     /// - Throws: ``SchemaGap`` if it is not known which columns the table had; the event is left as it was.
     public func complete(_ map: inout TableMapEvent, at order: UInt64) throws(SchemaGap) {
         let layout: TableLayout
-        do throws(TableLives.Gap) { layout = try self.layout(of: map, after: count(upTo: order)) } catch { throw gap(error) }
+        do throws(TableLineage.Gap) { layout = try self.layout(of: map, after: count(upTo: order)) } catch { throw gap(error) }
         for column in layout.columns {
             guard let index = column.origin else { continue }
             column.definition?.apply(to: &map.columns[index])
@@ -123,7 +123,7 @@ public struct TableHistory: Sendable {
     ///   - map: The event as it was read, or completed.
     ///   - order: The event's position.
     public func fate(of map: TableMapEvent, at order: UInt64) -> TableFate {
-        do throws(TableLives.Gap) { return try fate(of: map, after: count(upTo: order)) } catch { return .unknown(gap(error)) }
+        do throws(TableLineage.Gap) { return try fate(of: map, after: count(upTo: order)) } catch { return .unknown(gap(error)) }
     }
 
     // MARK: - Parts
@@ -141,7 +141,7 @@ public struct TableHistory: Sendable {
         return low
     }
 
-    private func gap(_ gap: TableLives.Gap) -> SchemaGap {
+    private func gap(_ gap: TableLineage.Gap) -> SchemaGap {
         SchemaGap(reason: gap.reason, statement: gap.statement.map { statements[$0] })
     }
 

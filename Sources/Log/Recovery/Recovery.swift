@@ -56,7 +56,7 @@ struct Recovery {
                 durableMark = max(durableMark, beginning.durableMark)
                 kept.append(beginning)
             } catch {
-                try judge(error, path, index, isLast: number == indexes.count - 1)
+                try check(error, path, index, isLast: number == indexes.count - 1)
             }
         }
     }
@@ -91,7 +91,7 @@ struct Recovery {
         }
     }
 
-    private mutating func judge(_ failure: SegmentFailure, _ path: String, _ index: UInt64, isLast: Bool) throws(LogError) {
+    private mutating func check(_ failure: SegmentFailure, _ path: String, _ index: UInt64, isLast: Bool) throws(LogError) {
         guard let flaw = failure.flaw else { throw failure.error }
         if isLast, flaw == .damage {
             let file = try fileSystem.open(path, .read)

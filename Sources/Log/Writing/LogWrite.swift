@@ -5,19 +5,19 @@ public struct LogWrite: Sendable {
     /// A new term or vote. It is durable before this write's entries are. `durable` is ignored, and so is `commit` unless it is higher than
     /// what ``Log/noteCommit(_:)`` gave.
     public var hardState: StoredHardState?
-    /// Entries above this index are removed. It is not below the commit index. With ``beginsAnew`` nothing is removed, but readers of the
+    /// Entries above this index are removed. It is not below the commit index. With ``installsSnapshot`` nothing is removed, but readers of the
     /// old log get no entry above this index.
     public var truncateAfter: UInt64?
     /// Whether the log is replaced by one that begins with the first of ``entries``, a segment entry above the log's last index. After a crash the
     /// directory has either the old log or the new one.
-    public var beginsAnew: Bool
+    public var installsSnapshot: Bool
     /// Entries that follow each other and the log's last one. A segment entry begins a new file.
     public var entries: [LogEntry]
 
-    public init(hardState: StoredHardState? = nil, truncateAfter: UInt64? = nil, beginsAnew: Bool = false, entries: [LogEntry] = []) {
+    public init(hardState: StoredHardState? = nil, truncateAfter: UInt64? = nil, installsSnapshot: Bool = false, entries: [LogEntry] = []) {
         self.hardState = hardState
         self.truncateAfter = truncateAfter
-        self.beginsAnew = beginsAnew
+        self.installsSnapshot = installsSnapshot
         self.entries = entries
     }
 

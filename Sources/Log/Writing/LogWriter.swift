@@ -51,8 +51,8 @@ final class LogWriter {
         completions.reserveCapacity(writes.count)
         for write in writes {
             var entries = write.entries[...]
-            if write.beginsAnew, let first = entries.popFirst() {
-                try beginAnew(with: first, showing: min(lastIndex, write.truncateAfter ?? lastIndex), commit: commit)
+            if write.installsSnapshot, let first = entries.popFirst() {
+                try installSnapshot(with: first, showing: min(lastIndex, write.truncateAfter ?? lastIndex), commit: commit)
             } else if let index = write.truncateAfter, index < lastIndex {
                 try truncate(after: index, commit: commit)
             }
@@ -166,7 +166,7 @@ final class LogWriter {
     /// next start. Until then the old log is there with everything that this node has confirmed.
     ///
     /// - Parameter shown: readers of the old log get no entry above this one.
-    private func beginAnew(with entry: LogEntry, showing shown: UInt64, commit: UInt64) throws(LogError) {
+    private func installSnapshot(with entry: LogEntry, showing shown: UInt64, commit: UInt64) throws(LogError) {
         let index = entry.header.index
         precondition(entry.header.kind == .segment && index > max(shown, commit) + 1)
         // Entries from `index - 1` on conflict with the new log.

@@ -377,7 +377,7 @@ extension Requirement {
     ]
 }
 
-extension ServerFacts {
+extension ObservedServer {
     /// Whether it is a server of Amazon RDS or Aurora.
     fileprivate var isRDS: Bool { self["aurora_version"] != nil || self["basedir"]?.hasPrefix("/rdsdbbin/") == true }
 

@@ -36,9 +36,9 @@ package struct Requirement: Sendable {
     /// The variables that ``check`` reads, by their names in the newest MySQL.
     let reads: [String]
     /// Returns what is wrong. Its findings get the requirement's levels and meaning.
-    let check: @Sendable (ServerFacts) -> [Finding]
+    let check: @Sendable (ObservedServer) -> [Finding]
 
-    func findings(in facts: ServerFacts) -> [Finding] {
+    func findings(in facts: ObservedServer) -> [Finding] {
         check(facts).map { finding in
             var finding = finding
             (finding.requirement, finding.levels, finding.meaning) = (name, levels, meaning)
@@ -166,7 +166,7 @@ extension Requirement {
     ///   - cure: gets the variable's value; returns nil if that is right.
     static func variable(
         _ name: String, _ wanted: String, _ levels: [Role: Level], _ meaning: String, reads others: [String] = [],
-        cure: @escaping @Sendable (String, ServerFacts) -> Cure?
+        cure: @escaping @Sendable (String, ObservedServer) -> Cure?
     ) -> Self {
         Self(name: name, wanted: wanted, levels: levels, meaning: meaning, reads: [name] + others) { facts in
             guard let value = facts[name], let cure = cure(value, facts) else { return [] }
@@ -192,7 +192,7 @@ extension Requirement {
     }
 }
 
-extension ServerFacts {
+extension ObservedServer {
     /// The cure that gives a variable a value, also after the next start.
     func setting(_ variable: String, to values: String...) -> Cure { setting(variable, toEach: values) }
 

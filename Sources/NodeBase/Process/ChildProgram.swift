@@ -25,7 +25,7 @@ package struct ChildProgram {
     /// Waits until the program has ended.
     ///
     /// - Returns: its exit code; nil if it was killed, because the time was over or the stopper ended the waiting.
-    package func run(within milliseconds: UInt64, stopper: Stopper) throws(SetupError) -> Int32? {
+    package func run(within milliseconds: UInt64, stopper: Stopper) throws(NodeError) -> Int32? {
         let deadline = MonotonicTime.inMilliseconds(milliseconds)
         let pid = try start()
         var status: Int32 = 0
@@ -43,7 +43,7 @@ package struct ChildProgram {
         return status & 0x7f == 0 ? status >> 8 & 0xff : nil
     }
 
-    private func start() throws(SetupError) -> pid_t {
+    private func start() throws(NodeError) -> pid_t {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
@@ -69,7 +69,7 @@ package struct ChildProgram {
         defer { for text in words + variables { free(text) } }
         var pid: pid_t = 0
         let code = posix_spawn(&pid, path, &actions, &attributes, words, variables)
-        guard code == 0 else { throw SetupError("\(path) cannot be started: \(String(cString: strerror(code)))") }
+        guard code == 0 else { throw NodeError("\(path) cannot be started: \(String(cString: strerror(code)))") }
         return pid
     }
 

@@ -13,12 +13,12 @@ package enum KeyFile {
     /// Reads the secrets, or creates a file with one if there is none.
     ///
     /// - Parameter makesKey: whether a secret may be created. A new one is useless to a cluster whose passwords were encrypted with another.
-    /// - Throws: ``SetupError`` if a line is not a secret, or if other users may read the file.
-    static func read(_ path: String, makesKey: Bool) throws(SetupError) -> [SecretKey] {
+    /// - Throws: ``NodeError`` if a line is not a secret, or if other users may read the file.
+    static func read(_ path: String, makesKey: Bool) throws(NodeError) -> [SecretKey] {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)
         if descriptor < 0, errno == ENOENT {
             guard makesKey else {
-                throw SetupError(
+                throw NodeError(
                     """
                     the secret file \(path) is missing, and all nodes of a cluster need the same one: copy it here, or name it with \
                     --secret-file; for a new cluster, or if no node has it any more, create it with: \(command(path))
@@ -27,22 +27,22 @@ package enum KeyFile {
             try create(path)
             descriptor = open(path, O_RDONLY | O_CLOEXEC)
         }
-        guard descriptor >= 0 else { throw SetupError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else { throw NodeError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
         defer { close(descriptor) }
         guard let permissions = permissions(path), permissions & 0o077 == 0 else {
-            throw SetupError("the secret file \(path) can be read by other users; run chmod 600 \(path)")
+            throw NodeError("the secret file \(path) can be read by other users; run chmod 600 \(path)")
         }
         var text = [UInt8](repeating: 0, count: maxBytes)
         var count = 0
         while count < text.count {
             let taken = text[count...].withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
             if taken < 0, errno == EINTR { continue }
-            guard taken >= 0 else { throw SetupError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
+            guard taken >= 0 else { throw NodeError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
             guard taken > 0 else { break }
             count += taken
         }
         guard count < text.count, let keys = keys(in: text.prefix(count)) else {
-            throw SetupError(
+            throw NodeError(
                 """
                 the secret file \(path) must have 1 to \(maxKeys) lines, each with a secret of 64 hexadecimal digits; create one with: \
                 \(command(path))
@@ -66,7 +66,7 @@ package enum KeyFile {
     ///
     /// - Returns: nil if the file was removed after the start, or can be read only once, because it is a pipe.
     /// - Throws: as ``read(_:makesKey:)``.
-    package static func reread(_ path: String) throws(SetupError) -> [SecretKey]? {
+    package static func reread(_ path: String) throws(NodeError) -> [SecretKey]? {
         guard access(path, F_OK) == 0 || errno != ENOENT, !isPipe(path) else { return nil }
         return try read(path, makesKey: false)
     }
@@ -115,15 +115,15 @@ package enum KeyFile {
         bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    private static func create(_ path: String) throws(SetupError) {
+    private static func create(_ path: String) throws(NodeError) {
         let text = Array((hexadecimal(try Sealer.randomBytes(SecretKey.byteCount)) + "\n").utf8)
         let temporary = path + ".new"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw SetupError("the secret file \(path) cannot be created: \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else { throw NodeError("the secret file \(path) cannot be created: \(String(cString: strerror(errno)))") }
         defer { close(descriptor) }
         // The log needs the secret from its first entry on. So a crash must not lose the file's name, either.
         guard write(descriptor, text, text.count) == text.count, fsync(descriptor) == 0, rename(temporary, path) == 0,
             OutputFile.syncFolder(of: path)
-        else { throw SetupError("the secret file \(path) cannot be written: \(String(cString: strerror(errno)))") }
+        else { throw NodeError("the secret file \(path) cannot be written: \(String(cString: strerror(errno)))") }
     }
 }

@@ -35,13 +35,13 @@ package final class Sealer: Sendable {
     /// Reads the secret file, or creates one if it does not exist.
     ///
     /// - Parameter makesKey: whether a secret may be created.
-    package convenience init(file path: String, makesKey: Bool = true) throws(SetupError) {
+    package convenience init(file path: String, makesKey: Bool = true) throws(NodeError) {
         self.init(keys: try KeyFile.read(path, makesKey: makesKey))
     }
 
-    package static func randomBytes(_ count: Int) throws(SetupError) -> [UInt8] {
+    package static func randomBytes(_ count: Int) throws(NodeError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
-        guard RAND_bytes(&bytes, Int32(count)) == 1 else { throw SetupError("the system cannot provide random bytes") }
+        guard RAND_bytes(&bytes, Int32(count)) == 1 else { throw NodeError("the system cannot provide random bytes") }
         return bytes
     }
 
@@ -52,23 +52,23 @@ package final class Sealer: Sendable {
     /// Seals a new value with the cluster's secret.
     ///
     /// - Parameter label: what the value is for.
-    /// - Throws: ``SetupError`` if the secret file does not have the cluster's secret. Other members could not open the value.
-    package func seal(_ plain: [UInt8], label: String) throws(SetupError) -> [UInt8] {
+    /// - Throws: ``NodeError`` if the secret file does not have the cluster's secret. Other members could not open the value.
+    package func seal(_ plain: [UInt8], label: String) throws(NodeError) -> [UInt8] {
         let (keys, check) = state.withLock { ($0.keys, $0.settings.keyCheck) }
         guard let key = check.isEmpty ? keys.first : keys.first(where: { $0.open(check, label: Self.checkLabel) != nil }) else {
-            throw SetupError("the secret file does not have the cluster's secret, so no password can be stored")
+            throw NodeError("the secret file does not have the cluster's secret, so no password can be stored")
         }
         return try key.seal(plain, label: label)
     }
 
-    /// - Throws: ``SetupError`` if the value was sealed with a secret that the file does not have, or with another label, or was changed.
-    package func open(_ sealed: [UInt8], label: String) throws(SetupError) -> [UInt8] {
+    /// - Throws: ``NodeError`` if the value was sealed with a secret that the file does not have, or with another label, or was changed.
+    package func open(_ sealed: [UInt8], label: String) throws(NodeError) -> [UInt8] {
         for key in keys { if let plain = key.open(sealed, label: label) { return plain } }
-        throw SetupError("a password in the log cannot be decrypted: the secret file does not have the secret that it was encrypted with")
+        throw NodeError("a password in the log cannot be decrypted: the secret file does not have the secret that it was encrypted with")
     }
 
     /// The value by which members recognise the cluster's secret, for a new cluster.
-    package func makeKeyCheck() throws(SetupError) -> [UInt8] { try keys[0].seal(Self.checkText, label: Self.checkLabel) }
+    package func makeKeyCheck() throws(NodeError) -> [UInt8] { try keys[0].seal(Self.checkText, label: Self.checkLabel) }
 
     // MARK: - Change of the secret
 
@@ -101,7 +101,7 @@ package final class Sealer: Sendable {
     /// Seals the key check and all passwords with the first secret of the file. Passwords that cannot be opened stay as they are.
     ///
     /// - Returns: whether anything has changed.
-    package func sealAgain(_ settings: inout ClusterSettings) throws(SetupError) -> Bool {
+    package func sealAgain(_ settings: inout ClusterSettings) throws(NodeError) -> Bool {
         let keys = keys
         // Equal values stay equal: the upstream's password may be a copy of a registered server's.
         var renewed: [[UInt8]: [UInt8]] = [:]

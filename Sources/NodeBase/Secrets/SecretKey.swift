@@ -27,7 +27,7 @@ package struct SecretKey: Hashable, Sendable {
     }
 
     /// - Parameter label: what the value is for.
-    func seal(_ plain: [UInt8], label: String) throws(SetupError) -> [UInt8] {
+    func seal(_ plain: [UInt8], label: String) throws(NodeError) -> [UInt8] {
         let nonce = try Sealer.randomBytes(Self.nonceBytes)
         let context = EVP_CIPHER_CTX_new()
         defer { EVP_CIPHER_CTX_free(context) }
@@ -40,7 +40,7 @@ package struct SecretKey: Hashable, Sendable {
             plain.isEmpty || EVP_EncryptUpdate(context, &output, &count, plain, Int32(plain.count)) == 1,
             EVP_EncryptFinal_ex(context, nil, &count) == 1,
             EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, Int32(Self.tagBytes), &tag) == 1
-        else { throw SetupError("a secret cannot be encrypted") }
+        else { throw NodeError("a secret cannot be encrypted") }
         return nonce + output + tag
     }
 

@@ -14,7 +14,7 @@ extension FailoverDecision {
         return view.settings.servers
             .filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil }
             .map { server in
-                let facts = facts[server.name] ?? ServerFacts()
+                let facts = facts[server.name] ?? ObservedServer()
                 // The most important one first.
                 let drawbacks = [
                     server.name != view.settings.primary?.target,
@@ -90,26 +90,26 @@ extension FailoverDecision {
     }
 
     /// Whether a person wants to go on with a server that was promoted by hand. The cluster then pulls the transactions that only it has.
-    private func isAdopted(_ server: RegisteredServer, _ facts: ServerFacts, isNamed: Bool) -> Bool {
+    private func isAdopted(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> Bool {
         let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
         return (isNamed || isTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
             && server.surplus.isEmpty && view.required.isSubset(of: facts.executed)
     }
 
     /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.
-    private func canReturn(_ server: RegisteredServer, _ facts: ServerFacts) -> Bool {
+    private func canReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
         (server.standing == .left || server.standing == .fenced) && !facts.isOpen && view.settings.openPrimary == nil
             && view.required.isSubset(of: facts.executed)
     }
 
     /// Transactions that the server committed itself and does not have any more. If they come back from the cluster, MySQL ignores them, because
     /// they have its own server_id.
-    func lostTransactions(of server: RegisteredServer, _ facts: ServerFacts) -> GTIDSet {
+    func lostTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
     }
 }
 
-extension ServerFacts {
+extension ObservedServer {
     /// The version without its last number. Within a series, servers can replicate from each other.
     fileprivate var releaseSeries: ServerVersion { ServerVersion(release.major, release.minor, 0) }
 }

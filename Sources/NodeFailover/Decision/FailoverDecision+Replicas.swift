@@ -23,12 +23,12 @@ extension FailoverDecision {
         return nil
     }
 
-    private func hold(_ server: RegisteredServer, _ facts: ServerFacts, _ reason: String) -> Action {
+    private func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String) -> Action {
         .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason))
     }
 
     /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut.
-    private func undone(at server: RegisteredServer, _ facts: ServerFacts) -> GTIDSet {
+    private func undone(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         server.standing == .left ? server.surplus.subtracting(facts.executed.subtracting(view.log)) : server.surplus
     }
 
@@ -51,7 +51,7 @@ extension FailoverDecision {
 
     // MARK: - Replicas
 
-    private func keep(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
+    private func keep(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         if let gap = view.progress[server.name]?.gap, !gap.isEmpty {
             let copy = Cure(needsCopy: true).hint(at: server.name)
             return hold(server, facts, "it has skipped transactions, and applied later ones: \(gap.brief). \(copy)")
@@ -72,7 +72,7 @@ extension FailoverDecision {
 
     // MARK: - Former primaries
 
-    private func bringBack(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
+    private func bringBack(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         let undone = undone(at: server, facts)
         /// The transactions that only this server has, without those that are undone already.
         let surplus = facts.executed.subtracting(view.log).subtracting(undone)
@@ -89,7 +89,7 @@ extension FailoverDecision {
             // From here on, commits that wait at the server may reach its tables.
             if facts.isOpen { return next(.fenced) }
             if !surplus.isEmpty {
-                let shutdown = facts.hasToldWithoutACK ? "it was shut down while commits waited, or they have stopped waiting" : nil
+                let shutdown = facts.hasReportedWithoutACK ? "it was shut down while commits waited, or they have stopped waiting" : nil
                 return undo(ifProved: prove(surplus, at: server, doubt: server.reason.isEmpty ? shutdown : server.reason))
             }
             // The surplus was removed from its binary log before the server started.
@@ -112,7 +112,7 @@ extension FailoverDecision {
     }
 
     /// The next step for a former primary without a surplus.
-    private func replicate(_ server: RegisteredServer, _ facts: ServerFacts) -> Action? {
+    private func replicate(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         let unused = server.surplus.subtracting(view.log)
         guard unused.isEmpty else { return giveAway(unused, of: server) }
         let lost = lostTransactions(of: server, facts)

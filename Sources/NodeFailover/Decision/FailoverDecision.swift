@@ -23,7 +23,7 @@ package struct FailoverDecision {
         package var required: GTIDSet
         /// The last answer of each server that answers, if it is newer than the last task at that server. In ``PrimaryStep/Step/closed`` and later
         /// steps the log no longer grows, so that answers can be compared with it.
-        package var facts: [String: ServerFacts] = [:]
+        package var facts: [String: ObservedServer] = [:]
         /// What the answers of each server have shown over time.
         package var progress: [String: ServerProgress] = [:]
         /// The `server_id` of each server in its last answer, however old.
@@ -112,17 +112,17 @@ package struct FailoverDecision {
     }
 
     /// How long a planned change waits for the log and the next primary to have everything, in seconds.
-    static let leavingPatience = 5.0
+    static let leavingTimeout = 5.0
     /// After this time, in seconds, a `SET GLOBAL super_read_only = ON` has ended: it waits for up to four locks, three seconds each.
-    static let lockPatience = 13.0
+    static let lockTimeout = 13.0
     /// After this time a candidate that lacks transactions is connected to this node, in seconds.
-    static let receivingPatience = 1.0
+    static let receivingTimeout = 1.0
     /// A candidate that does not answer for this long is given up, in seconds.
-    static let candidatePatience = 3.0
+    static let candidateTimeout = 3.0
 
     let view: View
     /// ``View/facts``, without those of servers that Kingbus must not change.
-    package let facts: [String: ServerFacts]
+    package let facts: [String: ObservedServer]
 
     package init(_ view: View) {
         self.view = view
@@ -178,7 +178,7 @@ package struct FailoverDecision {
     }
 
     /// Lets a primary get its lost transactions back from the cluster. This is necessary if no other server can take its place.
-    private func getBack(on name: String, _ facts: ServerFacts) -> Action {
+    private func getBack(on name: String, _ facts: ObservedServer) -> Action {
         // It would wait for an ACK after the first of them.
         if facts.waitsForACK { return .perform(.fence, on: name) }
         if facts.canGetBack, let server = view.settings[name] {
@@ -239,12 +239,12 @@ package struct FailoverDecision {
         }
         if let wait = waitForTask(of: name) { return wait }
         // Give up a change that another leader began: it may be old. The person who requested the change can request it again.
-        guard view.isOwnStep, view.stepAge < Self.leavingPatience, !view.resting.contains(name) else {
+        guard view.isOwnStep, view.stepAge < Self.leavingTimeout, !view.resting.contains(name) else {
             // It may have restarted in the meantime, and lost transactions.
             if old.isYetToBeOpened { return .change(.keep) }
             if old.isReadOnly { return .perform(.open, on: name) }
             // A statement of an earlier leader may still wait for a lock there, and make the server read-only later.
-            return view.isOwnStep || view.stepAge >= Self.lockPatience ? .change(.keep) : .wait(for: "an earlier change to end")
+            return view.isOwnStep || view.stepAge >= Self.lockTimeout ? .change(.keep) : .wait(for: "an earlier change to end")
         }
         guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
         guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
@@ -285,7 +285,7 @@ package struct FailoverDecision {
         // Somebody may have changed it, or its priority, since it was chosen.
         let isUsable = view.settings[name].map { reasonNotToOpen($0) == nil } ?? false
         if !isUsable || view.failed.contains(name) {
-            if facts == nil, !view.failed.contains(name), view.stepAge < Self.candidatePatience { return .wait(for: name) }
+            if facts == nil, !view.failed.contains(name), view.stepAge < Self.candidateTimeout { return .wait(for: name) }
             if let other = others.first { return .change(.choose(other)) }
         }
         guard let facts, isUsable, !view.resting.contains(name) else {
@@ -301,12 +301,12 @@ package struct FailoverDecision {
             // another source, or a start.
             let hasFailed = !channel.isApplying && !channel.error.isEmpty
             let freer = hasFailed ? others.first : facts.isLocked ? others.first { self.facts[$0]?.isLocked == false } : nil
-            if view.stepAge >= Self.candidatePatience, let other = others.first(where: hasEverything) ?? freer {
+            if view.stepAge >= Self.candidateTimeout, let other = others.first(where: hasEverything) ?? freer {
                 return .change(.choose(other))
             }
             // If a leader died while it changed the source, the server may not receive at all.
             let isStopped = !channel.isReceiving || !channel.isApplying && channel.error.isEmpty
-            if view.stepAge >= Self.receivingPatience, let address = view.address, isStopped || channel.source != address {
+            if view.stepAge >= Self.receivingTimeout, let address = view.address, isStopped || channel.source != address {
                 return .perform(.receive(from: address), on: name)
             }
             return .wait(for: "\(name) to have everything")
@@ -339,7 +339,7 @@ extension UpstreamSettings {
 
 extension RegisteredServer {
     /// Why Kingbus must change nothing at the server that has given this answer, as a clause; nil if it may.
-    package func reasonToLeaveAlone(_ facts: ServerFacts) -> String? {
+    package func reasonToLeaveAlone(_ facts: ObservedServer) -> String? {
         guard facts.serverUUID == serverUUID else {
             return "it has the server_uuid \(facts.serverUUID), and was registered with \(serverUUID)"
         }

@@ -32,7 +32,7 @@ struct FailoverMemory: Sendable {
     /// Adds what is remembered to a view.
     ///
     /// - Parameter answers: the answers from which the view's facts come. An answer does not count if the server was asked before its last change.
-    mutating func complete(_ view: inout FailoverDecision.View, with answers: [String: ServerWatch.Answer], at now: NIODeadline) {
+    mutating func complete(_ view: inout FailoverDecision.View, with answers: [String: ServerMonitor.Answer], at now: NIODeadline) {
         guard let step = view.settings.primary else { return }
         if epoch != step.epoch {
             (epoch, failed, goals) = (step.epoch, [], [:])

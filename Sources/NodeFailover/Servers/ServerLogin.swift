@@ -3,7 +3,7 @@ import MySQLClient
 import NIOCore
 import Synchronization
 
-/// Logs in to one registered server again and again, at the pace of ``LoginPace``. One thread uses it.
+/// Logs in to one registered server again and again, at the pace of ``LoginRateLimiter``. One thread uses it.
 struct ServerLogin {
     /// The time limit for a connection and for each answer, in milliseconds. If a connection hangs, there is time to try another one before the server
     /// counts as silent.
@@ -12,24 +12,24 @@ struct ServerLogin {
     let target: ServerTarget
     /// Ends the thread's wait.
     let stopper = Stopper()
-    private var pace = LoginPace()
+    private var rateLimiter = LoginRateLimiter()
 
     init(to target: ServerTarget) { self.target = target }
 
     /// Whether the pause after a refusal is over.
-    var isDue: Bool { .now() >= pace.next }
+    var isDue: Bool { .now() >= rateLimiter.next }
 
     /// Logs in, and asks for everything. These questions can wait at the server as a login can, and get as much time.
     ///
     /// - Parameter onGreeting: called if the server sends its first packet.
     mutating func connect(onGreeting: @escaping @Sendable () -> Void) throws(ClientError) -> (
-        connection: MySQLConnection, facts: ServerFacts
+        connection: MySQLConnection, facts: ObservedServer
     ) {
         let wasGreeted = Mutex(false)
         var options = MySQLConnection.Options()
         options.connectTimeoutMilliseconds = Self.timeout
-        options.greetingTimeoutMilliseconds = UInt64(pace.timeouts.greeting.nanoseconds / 1_000_000)
-        options.answerTimeoutMilliseconds = UInt64(pace.timeouts.login.nanoseconds / 1_000_000)
+        options.greetingTimeoutMilliseconds = UInt64(rateLimiter.timeouts.greeting.nanoseconds / 1_000_000)
+        options.answerTimeoutMilliseconds = UInt64(rateLimiter.timeouts.login.nanoseconds / 1_000_000)
         options.programName = "kingbus-node"
         options.stopper = stopper
         options.onGreeting = {
@@ -38,12 +38,12 @@ struct ServerLogin {
         }
         do throws(ClientError) {
             let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
-            let facts = try ServerFacts(of: connection)
+            let facts = try ObservedServer(of: connection)
             connection.answerTimeoutMilliseconds = Self.timeout
-            pace = LoginPace()
+            rateLimiter = LoginRateLimiter()
             return (connection, facts)
         } catch {
-            pace.failed(error, wasGreeted: wasGreeted.withLock { $0 }, at: .now())
+            rateLimiter.failed(error, wasGreeted: wasGreeted.withLock { $0 }, at: .now())
             throw error
         }
     }

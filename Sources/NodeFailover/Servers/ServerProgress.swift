@@ -37,7 +37,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// Takes in the next answer.
     ///
     /// - Parameter required: the transactions that every server must get.
-    mutating func take(_ facts: ServerFacts, required: GTIDSet, at now: NIODeadline) {
+    mutating func take(_ facts: ObservedServer, required: GTIDSet, at now: NIODeadline) {
         func seconds(since time: NIODeadline) -> UInt64 { UInt64(max(0, (now - time).nanoseconds) / 1_000_000_000) }
         // In the meantime, a person may have accepted the loss of some transactions.
         var missing = goal.intersection(required).subtracting(facts.executed)
@@ -63,7 +63,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// How old the server's data is, in seconds; nil if that is not known.
     ///
     /// - Parameter log: every committed transaction.
-    package func lagSeconds(of facts: ServerFacts, behind log: GTIDSet) -> UInt64? {
+    package func lagSeconds(of facts: ObservedServer, behind log: GTIDSet) -> UInt64? {
         log.isSubset(of: facts.executed) ? 0 : facts.channel?.lagSeconds.map { max($0, behindSeconds) }
     }
 

@@ -5,7 +5,7 @@ import NodeBase
 /// A connection to a server for one ``ServerTask``. Every statement has a deadline.
 struct ServerSession {
     /// How long one task commits empty transactions, or waits for a replica. The server's next task continues.
-    private static let patience = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
+    private static let timeout = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
 
     /// How long a task tries to get the spare connection of a full server, and how long the fence waits for sessions to end.
     private static let maxWait = Duration.seconds(3)
@@ -100,7 +100,7 @@ struct ServerSession {
     /// Makes the server start read-only and without replication. By then another server may be the primary, and this one may have lost its last
     /// transactions.
     func secureStart() throws(ServerTaskError) {
-        // The server also keeps the time of these statements, which shows since when it may have had clients; see ServerFacts.hasToldWithoutACK.
+        // The server also keeps the time of these statements, which shows since when it may have had clients; see ObservedServer.hasReportedWithoutACK.
         for statement in Requirement.readOnlyStart { try run(statement) }
         // Otherwise it would replicate later transactions before it gets back its lost ones.
         try run("SET PERSIST_ONLY skip_replica_start = ON")
@@ -116,7 +116,7 @@ struct ServerSession {
     }
 
     func giveAway(_ gtids: GTIDSet) throws(ServerTaskError) {
-        let end = ContinuousClock.now + Self.patience.empties
+        let end = ContinuousClock.now + Self.timeout.empties
         var batch = StatementBatch()
         for entry in gtids.entries {
             for range in entry.ranges {
@@ -214,7 +214,7 @@ struct ServerSession {
         let channel = try defaultChannel()
         if !channel.isReceiving || !channel.isApplying { try run("START REPLICA") }
         try wait(
-            for: required, seconds: Self.patience.replicaSeconds, "it gets the transactions that it missed; clients can connect after that")
+            for: required, seconds: Self.timeout.replicaSeconds, "it gets the transactions that it missed; clients can connect after that")
         try run("SET GLOBAL offline_mode = OFF")
     }
 
@@ -223,11 +223,11 @@ struct ServerSession {
     private func getBack(_ lost: GTIDSet) throws(ServerTaskError) {
         let serverID = try run("SELECT @@GLOBAL.server_id").text(row: 0, column: 0) ?? ""
         try run("STOP REPLICA")
-        try run("SET GLOBAL server_id = \(UInt32.random(in: ServerFacts.borrowedServerIDs))")
+        try run("SET GLOBAL server_id = \(UInt32.random(in: ObservedServer.borrowedServerIDs))")
         var failure: ServerTaskError?
         do throws(ServerTaskError) {
             try run("START REPLICA")
-            try wait(for: lost, seconds: Self.patience.lostSeconds, "it gets back transactions that it had lost")
+            try wait(for: lost, seconds: Self.timeout.lostSeconds, "it gets back transactions that it had lost")
         } catch { failure = error }
         try run("STOP REPLICA")
         try run("SET GLOBAL server_id = \(serverID)")

@@ -10,7 +10,7 @@ final class EarlyClient: ChannelInboundHandler, RemovableChannelHandler {
     typealias OutboundOut = ByteBuffer
 
     /// How long a client waits at most. Most clients give up after ten seconds, and would not learn the reason.
-    static let patience = TimeAmount.seconds(5)
+    static let timeout = TimeAmount.seconds(5)
 
     private let port: MySQLPort
     private var isWaiting = false
@@ -27,8 +27,8 @@ final class EarlyClient: ChannelInboundHandler, RemovableChannelHandler {
             }
         }
         guard isWaiting else { return refuse(ErrorPacket(.tooManyConnections, "Too many connections"), context) }
-        let patience = port.phase.value.isShort ? Self.patience : .zero
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: patience) { self.giveUp(context) }
+        let timeout = port.phase.value.isShort ? Self.timeout : .zero
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { self.giveUp(context) }
     }
 
     /// A client of MySQL waits for the greeting. Some health checks do not. They must not treat the node as ready.

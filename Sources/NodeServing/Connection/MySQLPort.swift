@@ -30,7 +30,7 @@ package final class MySQLPort: Sendable {
     init(phase: Reloadable<StartPhase>) { self.phase = phase }
 
     /// - Parameter address: port 0 takes a free one.
-    /// - Throws: ``SetupError`` if the port cannot be opened.
+    /// - Throws: ``NodeError`` if the port cannot be opened.
     package static func open(on address: HostPort, group: any EventLoopGroup, phase: Reloadable<StartPhase>) async throws -> MySQLPort {
         let port = MySQLPort(phase: phase)
         let bootstrap = ServerBootstrap(group: group)
@@ -52,7 +52,7 @@ package final class MySQLPort: Sendable {
             let channel = try await bootstrap.bind(host: address.host, port: Int(address.port)).get()
             port.shared.withLock { $0.channel = channel }
         } catch {
-            throw SetupError("--mysql-listen \(address) cannot be used: \(ConnectionReason.describe(error))")
+            throw NodeError("--mysql-listen \(address) cannot be used: \(ConnectionReason.describe(error))")
         }
         return port
     }
@@ -99,7 +99,7 @@ package final class MySQLPort: Sendable {
 
 /// Lets clients in, as one of the node's services. To make the key for logins takes some tenths of a second, and nothing else should wait for that.
 package struct MySQLOpening: Service {
-    /// - Throws: `SetupError` if the port cannot serve.
+    /// - Throws: `NodeError` if the port cannot serve.
     let open: @Sendable () async throws -> Void
 
     package init(open: @escaping @Sendable () async throws -> Void) { self.open = open }

@@ -7,10 +7,10 @@
 /// It counts calls instead of time. Otherwise a reader would look stuck after the node itself was suspended for a while.
 struct ReaderProgress {
     /// A reader is stuck after this many calls in a row without progress.
-    static let maxIdleLooks = 4
+    static let maxIdleChecks = 4
 
     private var takenBytes: Int64 = 0
-    private var idleLooks = 0
+    private var idleChecks = 0
 
     /// - Parameters:
     ///   - sentBytes: what was written to the connection so far.
@@ -19,10 +19,10 @@ struct ReaderProgress {
         let taken = Int64(clamping: sentBytes) - Int64(waitingBytes)
         guard waitingBytes > 0, taken <= takenBytes else {
             takenBytes = taken
-            idleLooks = 0
+            idleChecks = 0
             return false
         }
-        idleLooks += 1
-        return idleLooks >= Self.maxIdleLooks
+        idleChecks += 1
+        return idleChecks >= Self.maxIdleChecks
     }
 }

@@ -8,7 +8,7 @@ extension ReplicaConnection {
     ///
     /// After a node's start, the whole log may have to be read for them, which takes minutes. Monitoring gives up after some seconds, and
     /// tools that look for the name of their file do not need the sizes.
-    private static let listPatience = TimeAmount.milliseconds(1500)
+    private static let listTimeout = TimeAmount.milliseconds(1500)
 
     func handleCommand(_ payload: RawSpan, _ context: ChannelHandlerContext) throws {
         defer { parser.nextSequence = 0 }
@@ -116,12 +116,12 @@ extension ReplicaConnection {
         }
     }
 
-    /// Calls `body` when the sizes of all binlog files are known, or after ``listPatience``.
+    /// Calls `body` when the sizes of all binlog files are known, or after ``listTimeout``.
     private func whenFilesAreKnown(_ context: ChannelHandlerContext, _ body: @escaping () -> Void) {
         let (files, segments, snapshot) = (service.files, service.segments, service.committed.snapshot)
         guard files.mustReadLong(segments, snapshot) else { return body() }
         let resume = suspend(context, body)
-        context.eventLoop.scheduleTask(in: Self.listPatience) { resume() }
+        context.eventLoop.scheduleTask(in: Self.listTimeout) { resume() }
         files.readAll(segments, snapshot, then: resume)
     }
 

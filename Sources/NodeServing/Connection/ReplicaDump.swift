@@ -30,7 +30,7 @@ final class ReplicaDump {
     static let betweenTurns = TimeAmount.microseconds(20)
     /// How long a dump may wait for a place that this node does not have, although it has applied everything that is committed. The client
     /// may know the place from the upstream.
-    static let startPatience = TimeAmount.seconds(10)
+    static let startTimeout = TimeAmount.seconds(10)
     /// How long a client may take to read the error that has ended its dump.
     private static let farewellTimeout = TimeAmount.seconds(10)
 
@@ -88,14 +88,14 @@ final class ReplicaDump {
             lastWrite = .now()
             repeatEvery(half) { $0.beat(half) }
         }
-        repeatEvery(.nanoseconds(request.writeTimeoutSeconds * 1_000_000_000 / Int64(ReaderProgress.maxIdleLooks))) { $0.lookAtReader() }
+        repeatEvery(.nanoseconds(request.writeTimeoutSeconds * 1_000_000_000 / Int64(ReaderProgress.maxIdleChecks))) { $0.checkReader() }
         if stream.isAhead { checkStart() }
         pump()
     }
 
     private func register(_ stream: ReplicaStream) {
         service.registry.update(client.id) {
-            $0.place = ReaderPlace(segment: stream.cursor.segment, isAcknowledged: request.asksForACKs)
+            $0.place = ReaderHold(segment: stream.cursor.segment, isAcknowledged: request.asksForACKs)
             $0.acknowledgedTransactions = request.asksForACKs ? 0 : nil
             $0.activity = .streaming
             $0.serverID = request.serverID
@@ -224,7 +224,7 @@ final class ReplicaDump {
     }
 
     /// Ends the connection if the reader has accepted nothing for `net_write_timeout`, as MySQL does.
-    private func lookAtReader() {
+    private func checkReader() {
         guard let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes),
             progress.isStuck(sentBytes: sentBytes, waitingBytes: waiting)
         else { return }
@@ -249,16 +249,16 @@ final class ReplicaDump {
         }
     }
 
-    /// Ends the dump if the log has not reached the place that was asked for after ``startPatience``. While the cluster receives what the
+    /// Ends the dump if the log has not reached the place that was asked for after ``startTimeout``. While the cluster receives what the
     /// upstream wrote in its absence, the dump waits for longer.
     private func awaitStart(after end: UpstreamPosition) {
-        context.eventLoop.assumeIsolated().scheduleTask(in: Self.startPatience) { [self] in
+        context.eventLoop.assumeIsolated().scheduleTask(in: Self.startTimeout) { [self] in
             guard stream?.isAhead == true, let target = request.place else { return }
             let newEnd = service.committed.snapshot.state.binlogEnd
             if newEnd.isAtOrAfter(target) { return }
             let source = service.currentSource
             // If the cluster keeps up with its upstream, it has every place from before the request by now.
-            let isLagging = source?.isRunning == false || (source?.secondsBehind ?? 0) > Self.startPatience.nanoseconds / 1_000_000_000
+            let isLagging = source?.isRunning == false || (source?.secondsBehind ?? 0) > Self.startTimeout.nanoseconds / 1_000_000_000
             if newEnd != end, isLagging { return awaitStart(after: newEnd) }
             self.end(with: source?.isRunning == false ? .behind : .positionTooHigh)
         }

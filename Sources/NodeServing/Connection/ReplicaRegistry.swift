@@ -45,7 +45,7 @@ package final class ReplicaRegistry: Sendable {
         /// Whether an ACK is missing that the replica was asked for.
         package var owesACK = false
         /// Nil if there is no dump.
-        package var place: ReaderPlace?
+        package var place: ReaderHold?
 
         var reader: Reader { Reader(user: user, serverUUID: serverUUID) }
         package var isDumping: Bool { activity != .command }
@@ -241,11 +241,11 @@ package final class ReplicaRegistry: Sendable {
         return stuck.map(\.connection)
     }
 
-    /// Ends dumps that have lasted for `patience` and have sent everything.
-    package func closeWaitingDumps(after patience: TimeAmount) {
+    /// Ends dumps that have lasted for `timeout` and have sent everything.
+    package func closeWaitingDumps(after timeout: TimeAmount) {
         let now = NIODeadline.now()
         let waiting = shared.withLock { Array($0.entries.values) }
-            .filter { $0.connection.activity == .waiting && now - $0.connection.since >= patience }
+            .filter { $0.connection.activity == .waiting && now - $0.connection.since >= timeout }
         for entry in waiting { entry.close(.afterTransaction) }
     }
 

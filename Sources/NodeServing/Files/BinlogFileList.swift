@@ -11,7 +11,7 @@ struct BinlogFileList {
     private var indexes: [[UInt8]: Int] = [:]
 
     /// Appends events that may belong to the last file. A gap in the file consists of transactions that an operator has skipped.
-    mutating func append(_ part: SegmentWalk.Part) {
+    mutating func append(_ part: SegmentIndex.Part) {
         if let last = files.last.flatMap({ $0 }), last.name == part.file, part.start >= last.byteCount {
             files[files.count - 1]?.byteCount = part.end
         } else {

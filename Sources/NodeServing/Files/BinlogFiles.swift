@@ -43,14 +43,14 @@ final class BinlogFiles: Sendable {
     static let maxReadBytes: UInt64 = 2 << 20
 
     let checkpoints: DumpCheckpoints
-    private let walks: SegmentWalks
+    private let walks: SegmentIndexCache
     private let onFailure: @Sendable (any Error) -> Void
 
     /// - Parameter onFailure: called on any thread when a segment cannot be read and its files are listed without it.
     init(checkpoints: DumpCheckpoints = DumpCheckpoints(), onFailure: @escaping @Sendable (any Error) -> Void = { _ in }) {
         self.checkpoints = checkpoints
         self.onFailure = onFailure
-        walks = SegmentWalks(onFailure: onFailure)
+        walks = SegmentIndexCache(onFailure: onFailure)
     }
 
     // MARK: - Places
@@ -145,7 +145,7 @@ final class BinlogFiles: Sendable {
         return Place(segment: segment, firstIndex: segment.firstIndex, position: target, isNextEvent: true)
     }
 
-    private func parts(of segment: Segment, through visible: UInt64) throws -> [SegmentWalk.Part] {
+    private func parts(of segment: Segment, through visible: UInt64) throws -> [SegmentIndex.Part] {
         guard walks.unreadBytes(of: [segment], through: visible) > Self.maxReadBytes else {
             return try walks.read(segment, through: visible).parts
         }
@@ -158,7 +158,7 @@ final class BinlogFiles: Sendable {
     /// A reader may know the end of the PREVIOUS_GTIDS from a time when the file had no other event. The upstream's own PREVIOUS_GTIDS may
     /// be smaller. Then this position may be inside an event.
     private func isEvent(
-        at position: UInt64, after opening: SegmentWalk.Opening, in segment: Segment, _ snapshot: CommittedLog.Snapshot
+        at position: UInt64, after opening: SegmentIndex.Opening, in segment: Segment, _ snapshot: CommittedLog.Snapshot
     ) throws -> Bool {
         var reader = SegmentReader(segment: segment, at: opening.event.offset, index: opening.event.index)
         var place = opening.event.position
@@ -178,7 +178,7 @@ final class BinlogFiles: Sendable {
     /// Whether a part ends with the ROTATE that leads to `target`, and the log has nothing of that file, because the upstream began it and then died
     /// or was restarted. A reader at this position gets the next events of the log.
     private func leads(
-        _ part: SegmentWalk.Part, to target: UpstreamPosition, in segment: Segment, _ snapshot: CommittedLog.Snapshot
+        _ part: SegmentIndex.Part, to target: UpstreamPosition, in segment: Segment, _ snapshot: CommittedLog.Snapshot
     ) throws -> Bool {
         guard target.offset == BinlogDumpGTIDCommand.firstEventPosition, target.isInNextFile(after: part.file) else { return false }
         var reader = SegmentReader(segment: segment, at: part.last.offset, index: part.last.index)

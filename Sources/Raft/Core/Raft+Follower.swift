@@ -8,7 +8,7 @@ extension Raft {
             return
         }
         guard log.term(at: append.previous.index) == append.previous.term else {
-            if append.isSnapshot { return beginAnew(with: append, from: leader) }
+            if append.isSnapshot { return installSnapshot(with: append, from: leader) }
             let limit = min(append.previous.index, log.lastIndex)
             let hint = log.lastIndex(upTo: limit, withTermAtMost: append.previous.term)
             let position = LogPosition(index: hint, term: log.term(at: hint) ?? 0)
@@ -35,14 +35,14 @@ extension Raft {
 
     /// Replaces this log with one that begins with the snapshot's entry. The old log ends before the leader's log begins, or conflicts with committed
     /// entries.
-    private mutating func beginAnew(with snapshot: Append, from leader: MemberID) {
+    private mutating func installSnapshot(with snapshot: Append, from leader: MemberID) {
         // Entries above the commit index are removed first, because readers of the old log must not take them for committed while the log is
         // replaced. The first entry of a log is always committed, even if this member does not know that yet.
         let kept = max(commitIndex, min(log.firstIndex, log.lastIndex))
         if kept < log.lastIndex { truncate(from: kept + 1) }
         log = TermRuns(previous: snapshot.previous)
-        sizes.beginAnew(after: snapshot.previous.index)
-        writes.beginAnew(after: snapshot.previous.index)
+        sizes.installSnapshot(after: snapshot.previous.index)
+        writes.installSnapshot(after: snapshot.previous.index)
         configurations = ConfigurationHistory(snapshot.configurations)
         for entry in snapshot.entries { append(entry) }
         commit(through: log.lastIndex)

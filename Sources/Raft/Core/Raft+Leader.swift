@@ -117,7 +117,7 @@ extension Raft {
             peers[peer].wantsLossCheck = false
             sendAppend(to: peer, limit: 0, isPipelined: false)
         }
-        tellCommit(to: peer)
+        sendCommitIndex(to: peer)
         if peers[peer].id == transferee, !isTransferSent, peers[peer].matchIndex == log.lastIndex {
             isTransferSent = true
             send(.timeoutNow, to: peers[peer].id)
@@ -162,7 +162,7 @@ extension Raft {
 
     /// Sends a new commit index at once, without waiting for more entries, because readers at the peer wait for it. The index is not above the peer's
     /// match index.
-    private mutating func tellCommit(to peer: Int) {
+    private mutating func sendCommitIndex(to peer: Int) {
         let index = min(commitIndex, peers[peer].matchIndex)
         guard index > peers[peer].sentCommitIndex else { return }
         peers[peer].sentCommitIndex = index

@@ -26,7 +26,7 @@ struct EntrySizes: Sendable {
         sizes.append(UInt32(clamping: byteCount))
     }
 
-    mutating func beginAnew(after index: LogIndex) {
+    mutating func installSnapshot(after index: LogIndex) {
         sizes.removeAll(keepingCapacity: true)
         base = index + 1
     }

@@ -10,7 +10,7 @@ public struct Write: Hashable, Sendable {
     public var truncateFrom: LogIndex?
     /// Whether the log on disk is replaced by one that begins with the first of `entries`. That entry contains the state after all entries before it.
     /// After a crash, the disk must have either the old log or the new one.
-    public var beginsAnew = false
+    public var installsSnapshot = false
     /// The index of the first of `entries`.
     public var firstIndex: LogIndex
     public var entries: [Entry]

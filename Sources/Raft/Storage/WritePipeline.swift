@@ -5,7 +5,7 @@ struct WritePipeline: Sendable {
     private struct InFlight: Sendable {
         let id: UInt64
         let truncateFrom: LogIndex?
-        let beginsAnew: Bool
+        let installsSnapshot: Bool
         let lastIndex: LogIndex?
         let byteCount: Int
         let issuedTick: Int
@@ -20,7 +20,7 @@ struct WritePipeline: Sendable {
     /// The first of the entries that are on disk, or in a write in flight, but no longer belong to the log. The next write removes them.
     private var truncation: LogIndex?
     /// Whether the next write replaces the log on disk with a new one.
-    private var beginsAnew = false
+    private var installsSnapshot = false
     private var inFlight: [InFlight] = []
     /// Messages that wait until the next write is durable.
     private var held: [Message] = []
@@ -57,10 +57,10 @@ struct WritePipeline: Sendable {
     }
 
     /// The log was replaced by one that begins after `index`. None of its entries is durable yet.
-    mutating func beginAnew(after index: LogIndex) {
+    mutating func installSnapshot(after index: LogIndex) {
         durableIndex = 0
         handedIndex = index
-        beginsAnew = true
+        installsSnapshot = true
     }
 
     /// The next write; nil if the disk already has everything.
@@ -77,18 +77,19 @@ struct WritePipeline: Sendable {
         }
         lastID += 1
         let write = Write(
-            id: lastID, hardState: hardState == handedHardState ? nil : hardState, truncateFrom: truncation, beginsAnew: beginsAnew,
+            id: lastID, hardState: hardState == handedHardState ? nil : hardState, truncateFrom: truncation,
+            installsSnapshot: installsSnapshot,
             firstIndex: firstIndex, entries: entries, noOpIndex: noOpIndex.flatMap { $0 >= firstIndex && $0 <= log.lastIndex ? $0 : nil })
         if inFlight.isEmpty { oldestSince = ticks }
         inFlight.append(
             InFlight(
-                id: lastID, truncateFrom: truncation, beginsAnew: beginsAnew, lastIndex: write.lastIndex,
+                id: lastID, truncateFrom: truncation, installsSnapshot: installsSnapshot, lastIndex: write.lastIndex,
                 byteCount: entries.reduce(0) { $0 + $1.byteCount }, issuedTick: ticks, messages: held))
         held.removeAll()
         handedIndex = log.lastIndex
         handedHardState = hardState
         truncation = nil
-        beginsAnew = false
+        installsSnapshot = false
         return write
     }
 
@@ -141,7 +142,7 @@ struct WritePipeline: Sendable {
     /// It would not be enough to compare index and term with the log. An entry can be written, replaced, and added again while the write that
     /// replaced it is still in flight. The first write then completes for an entry that is in the log, but is about to be overwritten on disk.
     private func survivingIndex(upTo index: LogIndex) -> LogIndex {
-        if beginsAnew || inFlight.contains(where: \.beginsAnew) { return 0 }
+        if installsSnapshot || inFlight.contains(where: \.installsSnapshot) { return 0 }
         var index = index
         for later in inFlight { if let cut = later.truncateFrom { index = min(index, cut - 1) } }
         if let truncation { index = min(index, truncation - 1) }

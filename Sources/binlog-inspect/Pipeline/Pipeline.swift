@@ -1,7 +1,7 @@
 import Common
 import ToolArguments
 
-/// Gives stretches of the input (``Work``) to threads that print them, and writes their output in the order of the input.
+/// Gives stretches of the input (``WorkUnit``) to threads that print them, and writes their output in the order of the input.
 ///
 /// The number of stretches in memory is limited, even if the input is large or the output is slow. The output of a thread waits in memory
 /// for its turn to be written. If it becomes too large for that, the thread waits for its turn too, and then writes the output while it
@@ -13,7 +13,7 @@ final class Pipeline: @unchecked Sendable {
     /// The total size of all stretches, unless a single one is larger.
     private static let maxBytes = 8 << 20
     /// A stretch with more memory is not reused.
-    private static let maxKeptBytes = 2 * Work.maxBytes
+    private static let maxKeptBytes = 2 * WorkUnit.maxBytes
     /// The number of stretches that exist at a time, and are reused: enough that no thread waits for one, and few enough to stay in
     /// the processor's cache.
     private let maxStretches: Int
@@ -21,8 +21,8 @@ final class Pipeline: @unchecked Sendable {
     private let monitor = Monitor()
     private let output: ResultFile
     /// The stretches to print, in order.
-    private var queue: [Work] = []
-    private var spare: [Work] = []
+    private var queue: [WorkUnit] = []
+    private var spare: [WorkUnit] = []
     private var bytesUnderWay = 0
     private var stretchesUnderWay = 0
     private var nextNumber: UInt64 = 0
@@ -66,8 +66,8 @@ final class Pipeline: @unchecked Sendable {
     // MARK: - For the reader
 
     /// An empty stretch to fill, for ``submit(_:)``.
-    func make(in file: InspectedFile, isContinued: Bool) -> Work {
-        let work = monitor.locked { spare.popLast() } ?? Work()
+    func make(in file: InspectedFile, isContinued: Bool) -> WorkUnit {
+        let work = monitor.locked { spare.popLast() } ?? WorkUnit()
         work.begin(nextNumber, in: file, isContinued: isContinued)
         nextNumber += 1
         return work
@@ -81,7 +81,7 @@ final class Pipeline: @unchecked Sendable {
         monitor.locked { while bytesUnderWay > 0, bytesUnderWay + byteCount > Self.maxBytes { monitor.wait() } }
     }
 
-    func submit(_ work: Work) {
+    func submit(_ work: WorkUnit) {
         makeRoom(for: work.byteCount)
         monitor.locked {
             while stretchesUnderWay >= maxStretches { monitor.wait() }
@@ -117,12 +117,12 @@ final class Pipeline: @unchecked Sendable {
             if !isPointless(work.number) {
                 do throws(ToolError) { try printer.print(work, in: self) } catch { failure = error }
             }
-            if work.isCutShort { tell(printer.transaction.counts, endOf: work.number) }
+            if work.isCutShort { report(printer.transaction.counts, endOf: work.number) }
             complete(work, &printer.sink, printer.summary.takeChanges(), failure)
         }
     }
 
-    private func take() -> Work? {
+    private func take() -> WorkUnit? {
         monitor.locked {
             while queue.isEmpty, !isClosed { monitor.wait() }
             return queue.isEmpty ? nil : queue.removeFirst()
@@ -140,7 +140,7 @@ final class Pipeline: @unchecked Sendable {
     }
 
     /// Passes on the state of a transaction at the end of stretch `number`. The next stretch continues the transaction.
-    private func tell(_ count: TransactionState.Counts, endOf number: UInt64) {
+    private func report(_ count: TransactionState.Counts, endOf number: UInt64) {
         monitor.locked {
             counts[number] = count
             monitor.changed()
@@ -160,7 +160,7 @@ final class Pipeline: @unchecked Sendable {
     /// Lets the reader know that no more events are printed.
     func stop() { monitor.locked { isEnough = true } }
 
-    private func complete(_ work: Work, _ sink: inout ByteSink, _ rows: RowSummary, _ error: ToolError?) {
+    private func complete(_ work: WorkUnit, _ sink: inout ByteSink, _ rows: RowSummary, _ error: ToolError?) {
         var counted = Counted(rows: rows, transactions: work.transactions)
         if let error {
             note(error, at: work.number)

@@ -2,11 +2,11 @@ import BinlogInput
 import Common
 import ToolArguments
 
-/// Gathers the wanted events in stretches (``Work``), and hands these to the threads that print.
+/// Gathers the wanted events in stretches (``WorkUnit``), and hands these to the threads that print.
 struct WorkWriter: ~Copyable {
     private let pipeline: Pipeline
     /// The stretch that is being filled.
-    private var work: Work
+    private var work: WorkUnit
     /// The events of the open transaction that a stretch needs if it begins inside of the transaction.
     private var context: TransactionContext
     private(set) var file = InspectedFile(path: "")
@@ -82,7 +82,7 @@ struct WorkWriter: ~Copyable {
         return (end.rows, end.transactions, end.failure, !pipeline.isDone)
     }
 
-    func add(_ item: Work.Item) { work.add(item) }
+    func add(_ item: WorkUnit.Item) { work.add(item) }
     func add(_ note: Note) { work.add(note) }
     func addComment(_ text: String) { work.addComment(text) }
 
@@ -116,8 +116,9 @@ struct WorkWriter: ~Copyable {
     /// - Parameter isOpen: Whether the event is inside of a transaction.
     mutating func makeRoom(for header: EventHeader, isOpen: Bool) {
         let count = work.bytes.count
-        let isLarge = Int(header.eventLength) > Work.maxBytes
-        let isLong = count >= (isOpen ? Work.maxBytes : Work.wantedBytes) || !isOpen && work.transactions.count >= Work.maxTransactions
+        let isLarge = Int(header.eventLength) > WorkUnit.maxBytes
+        let isLong =
+            count >= (isOpen ? WorkUnit.maxBytes : WorkUnit.wantedBytes) || !isOpen && work.transactions.count >= WorkUnit.maxTransactions
         if isLong || count > 0 && isLarge { handOver(isContinued: isOpen) }
         if isLarge { pipeline.makeRoom(for: Int(header.eventLength)) }
     }
@@ -144,7 +145,7 @@ struct WorkWriter: ~Copyable {
     ///
     /// - Parameter head: what its first event says; needed only for a summary.
     mutating func append(_ transaction: PlainTransaction, _ head: TransactionHead?, _ walk: inout FileWalk) throws(ToolError) {
-        if work.bytes.count >= Work.wantedBytes || work.transactions.count >= Work.maxTransactions { handOver(isContinued: false) }
+        if work.bytes.count >= WorkUnit.wantedBytes || work.transactions.count >= WorkUnit.maxTransactions { handOver(isContinued: false) }
         let offset = walk.reader.offset
         let start = work.bytes.count
         let kept = countsOnly ? transaction.changes : 0..<transaction.byteCount

@@ -23,5 +23,5 @@ struct PrintOptions: Sendable {
     /// Whether JSON shows 64-bit integers as strings.
     var writesInt64AsString = false
     /// Reports tables whose columns have no names or an unknown sign.
-    var notices = OnceTold { _ in }
+    var notices = WarnOnce { _ in }
 }

@@ -77,7 +77,7 @@ extension Printer {
         sink.append(reading == .null ? ",\"json_null\":{" : ",\"if_unsigned\":{")
         sink.append(comparison)
         sink.append("}")
-        if reading == .unsigned { table.tellUnknownSigns(options.notices) }
+        if reading == .unsigned { table.reportUnknownSigns(options.notices) }
     }
 
     private mutating func add(_ reading: Reading, of value: borrowing RowValue, _ table: TablePrinting, isFirst: Bool) {

@@ -79,7 +79,7 @@ struct Printer: ~Copyable {
     /// Prints a stretch.
     ///
     /// - Throws: ``ToolError`` if an event is damaged. Everything before it has been printed.
-    mutating func print(_ work: Work, in pipeline: Pipeline) throws(ToolError) {
+    mutating func print(_ work: WorkUnit, in pipeline: Pipeline) throws(ToolError) {
         let number = work.number
         sink.drain = { pipeline.write($0, of: number) }
         defer { sink.drain = nil }
@@ -381,7 +381,7 @@ struct Printer: ~Copyable {
 
     private func reportNameless(_ table: TableMapEvent) {
         let name = table.printedName
-        options.notices.tell(
+        options.notices.logLine(
             about: "the names of \(name)",
             "--where finds nothing in \(name): the binlog does not name its columns (binlog_row_metadata was not FULL); name them "
                 + "with --schema, or by their numbers, as @1")

@@ -22,7 +22,7 @@ final class TablePrinting {
     let condition: TableCondition?
     /// Whether a column has the type JSON. Its `null` is not SQL's NULL.
     let hasJSON: Bool
-    private var hasToldUnknownSigns = false
+    private var hasReportedUnknownSigns = false
 
     /// - Parameter rows: The rows that are selected.
     init(_ map: TableMapEvent, _ rows: WantedRows, counts: TableCounts?, isForSQL: Bool) {
@@ -52,11 +52,11 @@ final class TablePrinting {
     }
 
     /// Reports that negative numbers of the table may be large unsigned numbers.
-    func tellUnknownSigns(_ notices: OnceTold) {
-        if hasToldUnknownSigns { return }
-        hasToldUnknownSigns = true
+    func reportUnknownSigns(_ notices: WarnOnce) {
+        if hasReportedUnknownSigns { return }
+        hasReportedUnknownSigns = true
         let name = String(decoding: textName, as: UTF8.self)
-        notices.tell(
+        notices.logLine(
             about: "the signs of \(name)",
             "\(name): the binlog does not say which integer columns are unsigned; if_unsigned has "
                 + "the unsigned value of negative numbers, and --schema shows which one is right")

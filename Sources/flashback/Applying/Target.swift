@@ -30,13 +30,13 @@ final class Target {
     /// Connects, and sets the session variables that the statements need.
     ///
     /// - Parameter isLogged: whether changes are written to the server's binary log.
-    init(_ text: String, passwordFile: String?, isLogged: Bool = true, tell: (String) -> Void) throws(ToolError) {
+    init(_ text: String, passwordFile: String?, isLogged: Bool = true, logLine: (String) -> Void) throws(ToolError) {
         progressDatabase = isLogged ? RunProgress.database : RunProgress.localDatabase
         do throws(ClientError) {
             let url: MySQLURL
             do { url = try MySQLURL(parsing: text) } catch { throw ClientError(.unsupported, at: "the target", error.reason) }
             let credentials = try Credentials(for: url, passwordFile: passwordFile)
-            if let warning = credentials.warning { tell(warning) }
+            if let warning = credentials.warning { logLine(warning) }
             var options = MySQLConnection.Options()
             options.programName = "flashback"
             options.countsFoundRows = true
@@ -70,13 +70,13 @@ final class Target {
     /// The server's tables as they are now.
     ///
     /// - Parameter rewrite: The new names of the binlog's databases.
-    func schema(_ rewrite: DatabaseRewrite, tell: @escaping (String) -> Void) throws(ToolError) -> SchemaStore {
+    func schema(_ rewrite: DatabaseRewrite, logLine: @escaping (String) -> Void) throws(ToolError) -> SchemaStore {
         let schema: DatabaseSchema
         do { schema = try connection.databaseSchema() } catch { throw Self.error(error) }
         // Reading the schema has changed the character set, and a later query must not read the same snapshot.
         try setSession()
         try query("COMMIT")
-        return SchemaStore(schema, of: name, isLive: true, rewrite: rewrite, tell: tell)
+        return SchemaStore(schema, of: name, isLive: true, rewrite: rewrite, logLine: logLine)
     }
 
     /// Executes one statement.

@@ -6,10 +6,10 @@ extension Undo {
     ///
     /// - Parameters:
     ///   - isDryRun: Whether everything is done in one transaction, which is rolled back.
-    ///   - tell: Takes messages for the user.
+    ///   - logLine: Takes messages for the user.
     /// - Returns: Why nothing can be undone there. Nothing was changed then.
     func apply(
-        _ plan: Plan, on target: Target, isDryRun: Bool, tell: (LogLevel, String) -> Void
+        _ plan: Plan, on target: Target, isDryRun: Bool, logLine: (LogLevel, String) -> Void
     ) throws(ToolError) -> [String] {
         let survey = try survey(plan)
         let known = try RunProgress.undone(survey.run, on: target)
@@ -20,7 +20,7 @@ extension Undo {
         }
         let undone = known ?? 0
         guard undone < survey.transactionCount else {
-            tell(
+            logLine(
                 .notice,
                 survey.transactionCount == 0
                     ? "there is nothing to undo"
@@ -31,12 +31,12 @@ extension Undo {
         let tables = try TargetTables(survey.tables, on: target, changes: true)
         guard tables.obstacles.isEmpty else { return tables.obstacles }
         if plan.undoneCount > 0 {
-            tell(
+            logLine(
                 .notice,
                 "the first \(plan.undoneCount) transactions have been undone before, according to \(target.progressTable), and are left out"
             )
         }
-        if undone > 0 { tell(.notice, "\(undone) of \(survey.transactionCount) transactions have been undone before, and are left out") }
+        if undone > 0 { logLine(.notice, "\(undone) of \(survey.transactionCount) transactions have been undone before, and are left out") }
         // If the server logged statements instead of rows, and several rows are equal, a replica might change another one of them.
         if let format = try target.query("SHOW SESSION VARIABLES LIKE 'binlog_format'").text(row: 0, column: 1), format != "ROW" {
             do throws(ToolError) { try target.query("SET @@SESSION.binlog_format='ROW'") } catch {
@@ -51,19 +51,19 @@ extension Undo {
                 progress = try RunProgress.begin(
                     survey.run, transactions: survey.transactionCount, inputs: plan.inputs.map(\.path), on: target)
             }
-            for line in try RunProgress.unfinished(except: survey.run, on: target) { tell(.warning, line) }
+            for line in try RunProgress.unfinished(except: survey.run, on: target) { logLine(.warning, line) }
             // Ends the transaction of the queries. The next statement begins the first transaction to undo.
             try target.query("COMMIT")
         }
         try walk(plan, ApplyOutput(target, tables, survey, keepsLaterRows: plan.keepsLaterRows, progress: progress, undoneBefore: undone))
         let count = survey.transactionCount - undone
-        tell(
+        logLine(
             .notice,
             isDryRun
                 ? "\(count) transactions can be undone at \(target.name); nothing was changed there"
                 : "\(count) transactions have been undone at \(target.name)")
         if let change = plan.laterChange {
-            tell(
+            logLine(
                 .warning,
                 "changes that were made after this run was begun are not undone (the first: \(change)); run the command again to undo them")
         }

@@ -36,7 +36,7 @@ extension ReversedOutput where Self: ~Copyable {
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}
 }
 
-/// An output for several threads. Each thread has its own instance, which writes the output of a ``Stretch`` when it is that stretch's
+/// An output for several threads. Each thread has its own instance, which writes the output of a ``WorkUnit`` when it is that stretch's
 /// turn.
 protocol SharedOutput: ReversedOutput, SendableMetatype, ~Copyable {
     /// Begins a stretch with its number in the queue.

@@ -4,7 +4,7 @@ import ToolArguments
 
 /// The place of an event, or of the compressed event that holds it.
 struct EventPlace {
-    var stretch: Stretch
+    var stretch: WorkUnit
     var offset: UInt64
 
     var path: String { stretch.input.path }

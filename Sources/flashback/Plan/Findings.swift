@@ -1,6 +1,6 @@
 import Common
 
-/// The obstacles and warnings that only the rows of events show. Each ``Stretch`` has its own findings, which are collected from its last
+/// The obstacles and warnings that only the rows of events show. Each ``WorkUnit`` has its own findings, which are collected from its last
 /// event to its first. One more instance has the findings of all stretches.
 final class Findings: @unchecked Sendable {
     // One thread at a time uses it: the thread that works on the stretch, the thread whose turn it is, and last the one that joined them.

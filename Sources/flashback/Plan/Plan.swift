@@ -4,7 +4,7 @@ import Common
 /// What is to be undone, in the order of the inputs.
 struct Plan {
     var inputs: [PlannedInput] = []
-    var stretches: [Stretch] = []
+    var stretches: [WorkUnit] = []
     /// Comments for the head of SQL output.
     var notes: [String] = []
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept

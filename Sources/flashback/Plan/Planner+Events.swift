@@ -50,7 +50,7 @@ extension Planner {
     /// - Parameter head: All of a TABLE_MAP and of a statement, unless it is too long to be read; the beginning of other events.
     mutating func take(_ header: EventHeader, _ head: RawSpan, at offset: UInt64, _ input: PlannedInput) throws(CodecError) {
         let endsStatement = header.endsStatement(head, layout, format.checksum)
-        try judge(header, head, at: offset, layout, format.checksum, endsStatement: endsStatement, input)
+        try check(header, head, at: offset, layout, format.checksum, endsStatement: endsStatement, input)
         guard !transaction.isKept else { return }
         list.blocks.take(header, at: offset, endsStatement: endsStatement)
         if CompressedEventReader.ordinaryType(of: header.type) != nil {
@@ -59,7 +59,7 @@ extension Planner {
     }
 
     /// Judges an event of a file or of a payload.
-    mutating func judge(
+    mutating func check(
         _ header: EventHeader, _ head: RawSpan, at offset: UInt64, _ layout: EventLayout, _ checksum: ChecksumAlgorithm,
         endsStatement: Bool, _ input: PlannedInput
     ) throws(CodecError) {
@@ -72,21 +72,21 @@ extension Planner {
             var expander = CompressedEventReader()
             try expander.decompress(head, checksum: checksum)
             let plain = try EventHeader(decoding: expander.event)
-            return try judge(plain, expander.event, at: offset, layout, .none, endsStatement: endsStatement, input)
+            return try check(plain, expander.event, at: offset, layout, .none, endsStatement: endsStatement, input)
         }
         if renames, header.type == .tableMap || header.type == .query,
             let renamed = try options.rewrite.renamed(head, checksum: checksum, tableIDByteCount: layout.tableIDByteCount(.tableMap))
         {
-            try judgeNamed(header, renamed.span.bytes, original: head, at: offset, layout, checksum, endsStatement: endsStatement, input)
+            try checkNamed(header, renamed.span.bytes, original: head, at: offset, layout, checksum, endsStatement: endsStatement, input)
         } else {
-            try judgeNamed(header, head, original: head, at: offset, layout, checksum, endsStatement: endsStatement, input)
+            try checkNamed(header, head, original: head, at: offset, layout, checksum, endsStatement: endsStatement, input)
         }
     }
 
     /// Judges an event whose database has its new name.
     ///
     /// - Parameter original: The event as it was. The text of a statement still has the old names.
-    private mutating func judgeNamed(
+    private mutating func checkNamed(
         _ header: EventHeader, _ head: RawSpan, original: RawSpan, at offset: UInt64, _ layout: EventLayout, _ checksum: ChecksumAlgorithm,
         endsStatement: Bool, _ input: PlannedInput
     ) throws(CodecError) {

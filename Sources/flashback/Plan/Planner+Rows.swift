@@ -55,7 +55,7 @@ extension Planner {
                 decodingHead: head, checksum: checksum, postHeaderLength: layout.tableIDByteCount(type) == 4 ? 6 : nil)
             table.lastType = header.type
             table.lastHead = head.extracting(EventHeader.byteCount..<event.rows.lowerBound).array
-            judge(event, table)
+            check(event, table)
         }
         guard isSelected, let action = RowsEvent.action(of: type) else {
             return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
@@ -173,7 +173,7 @@ extension Planner {
     // MARK: - Obstacles
 
     /// Finds what blocks events with the same head as this one.
-    private func judge(_ event: RowsEvent, _ table: MappedTable) {
+    private func check(_ event: RowsEvent, _ table: MappedTable) {
         table.lastObstacles = [obstacleToConditions(event, table)].compactMap(\.self)
         // With --where, the head matters only for matching rows.
         guard options.rows.conditions.isEmpty else { return }

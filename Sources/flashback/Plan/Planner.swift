@@ -37,7 +37,7 @@ struct Planner: ~Copyable {
     var needsNames: Bool { options.output == .sql }
 
     /// - Parameter hand: takes each stretch as soon as it is complete.
-    init(_ options: Undo, hand: @escaping (Stretch) -> Void) {
+    init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         renames = !options.rewrite.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite)

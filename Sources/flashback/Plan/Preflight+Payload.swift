@@ -55,7 +55,7 @@ extension Preflight {
                 if !planner.transaction.isDecidedXA, try takeXA(inner, reader.event, at: offset, .none, input) { continue }
                 planner.list.blocks.noteExpanded(Int(inner.eventLength))
                 let endsStatement = inner.endsStatement(reader.event, layout, .none)
-                try planner.judge(inner, reader.event, at: offset, layout, .none, endsStatement: endsStatement, input)
+                try planner.check(inner, reader.event, at: offset, layout, .none, endsStatement: endsStatement, input)
             }
         }
     }

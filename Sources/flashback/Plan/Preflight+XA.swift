@@ -121,11 +121,11 @@ extension Preflight {
     /// Judges the XA transaction that the last event has committed.
     ///
     /// - Parameter input: the file that is being read.
-    mutating func judgeCommittedXA(_ input: PlannedInput) throws(ToolError) {
+    mutating func checkCommittedXA(_ input: PlannedInput) throws(ToolError) {
         guard let (run, isWanted, reason) = xa.committed else { return }
         xa.committed = nil
         let current = planner.format
-        try judge(run, isWanted: isWanted, isLater: planner.transaction.isLater, keptBy: isWanted ? nil : reason)
+        try check(run, isWanted: isWanted, isLater: planner.transaction.isLater, keptBy: isWanted ? nil : reason)
         if run.input !== input { planner.list.endStretch() }
         if run.input !== input || run.format !== current {
             // The ids of tables have another meaning here.
@@ -136,7 +136,7 @@ extension Preflight {
     }
 
     /// Judges the XA transactions whose XA COMMIT or XA ROLLBACK is in none of the inputs.
-    mutating func judgeUndecidedXA() throws(ToolError) {
+    mutating func checkUndecidedXA() throws(ToolError) {
         let undecided = (xa.undecided + xa.prepared.values).filter { $0.isWanted || $0.isLater }
         for run in undecided.sorted(by: { $0.order < $1.order }) {
             if options.rewinds, run.isWanted {
@@ -144,7 +144,7 @@ extension Preflight {
                 continue
             }
             let blockerCount = planner.verdict.blockerCount
-            try judge(run, isWanted: run.isWanted)
+            try check(run, isWanted: run.isWanted)
             guard run.isWanted else { continue }
             let hasChanges = planner.transaction.hasRows || planner.verdict.blockerCount > blockerCount
             planner.forgetTransaction()
@@ -161,7 +161,7 @@ extension Preflight {
     /// - Parameters:
     ///   - isLater: see ``Transaction/isLater``.
     ///   - reason: see ``Transaction/keptBy``.
-    private mutating func judge(
+    private mutating func check(
         _ run: XATransaction, isWanted: Bool, isLater: Bool = false, keptBy reason: String? = nil
     ) throws(ToolError) {
         // Changes that are kept matter only after others that are undone.

@@ -21,7 +21,7 @@ struct Preflight: ~Copyable {
     private(set) var stop: UInt64?
 
     /// - Parameter hand: takes what is to be undone, in stretches, as soon as it is known.
-    init(_ options: Undo, hand: @escaping (Stretch) -> Void) {
+    init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         planner = Planner(options, hand: hand)
     }
@@ -44,7 +44,7 @@ struct Preflight: ~Copyable {
 
     /// Judges what can be judged only after the last input.
     mutating func end() throws(ToolError) {
-        try judgeUndecidedXA()
+        try checkUndecidedXA()
         planner.end(order)
         guard let missing = options.transactions.included?.subtracting(order.seen), !missing.isEmpty else { return }
         planner.verdict.warn("\(missing) of --gtid is in none of the inputs")
@@ -115,7 +115,7 @@ struct Preflight: ~Copyable {
             if header.type == .transactionPayload, !planner.transaction.isKept || !planner.undone.isEmpty || options.rewinds {
                 try takePayload(header, at: offset, input)
             }
-            if xa.committed != nil { try judgeCommittedXA(input) }
+            if xa.committed != nil { try checkCommittedXA(input) }
             if walk.isAtEntryEnd { walk.noteEntryEnd() }
         }
         return false

@@ -59,23 +59,23 @@ final class RowExamination {
         _ bytes: RawSpan, _ event: RowsEvent, _ keys: [(column: Int, reason: String)], _ findings: Findings
     ) throws(CodecError) {
         var told: Set<String> = []
-        func tell(_ obstacle: Obstacle) { if told.insert(obstacle.reason).inserted { findings.block(obstacle) } }
+        func report(_ obstacle: Obstacle) { if told.insert(obstacle.reason).inserted { findings.block(obstacle) } }
         sql?.prepare(for: event)
         var rows = try RowReader(bytes, event: event, plan: plan)
         while try rows.next() {
             for key in keys {
                 guard let before = rows.beforeIndex(of: key.column), let after = rows.afterIndex(of: key.column) else { continue }
-                if !rows.before(before).isSame(as: rows.after(after)) { tell(Obstacle(reason: key.reason)) }
+                if !rows.before(before).isSame(as: rows.after(after)) { report(Obstacle(reason: key.reason)) }
             }
             for column in jsonColumns where try !hasExactJSON(rows, column) {
                 let name = plan.table.columns[column].name ?? "@\(column + 1)"
-                tell(
+                report(
                     Obstacle(
                         reason: "`\(name)` of `\(plan.table.database)`.`\(plan.table.table)` holds JSON with a value of a type that "
                             + "SQL cannot create; binlog output can"))
             }
             if isVersioned(rows) {
-                tell(
+                report(
                     Obstacle(
                         reason:
                             "`\(plan.table.database)`.`\(plan.table.table)` seems to be system-versioned, and sql cannot change the rows "

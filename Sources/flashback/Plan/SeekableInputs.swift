@@ -111,13 +111,14 @@ final class SeekableInputs {
             sources += copied.map { .copy(of: $0.path, at: $0.readPath) }
             copies[input] = copied
         }
-        schema.follow(sources, meter: meter, tell: options.tell)
+        schema.follow(sources, meter: meter, logLine: options.logLine)
     }
 
     /// Reports how much was copied.
     func reportCopies() {
         guard copiedBytes > 0 else { return }
-        options.tell("\(copiedBytes) bytes of the input were copied into \(temporaryFolder), into files that disappear with this process")
+        options.logLine(
+            "\(copiedBytes) bytes of the input were copied into \(temporaryFolder), into files that disappear with this process")
     }
 }
 

@@ -104,7 +104,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     }
 
     /// Undoes whole transactions.
-    private mutating func run(_ stretch: Stretch) throws(ToolError) {
+    private mutating func run(_ stretch: WorkUnit) throws(ToolError) {
         if stretch.format !== format || stretch.input !== input { try enter(stretch) }
         for block in stretch.blocks.reversed() {
             buffers.tables.removeAll()
@@ -123,7 +123,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         output.endTransaction()
     }
 
-    private mutating func enter(_ stretch: Stretch) throws(ToolError) {
+    private mutating func enter(_ stretch: WorkUnit) throws(ToolError) {
         let next = stretch.format
         format = next
         input = stretch.input
@@ -155,7 +155,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     /// - Parameter source: The input and format of the block; nil for a decompressed payload.
     /// - Throws: errors without a file, with the offset in the block.
     private mutating func undo(
-        _ bytes: RawSpan, _ block: Block, of source: Stretch?, tables: RawSpan, checksum: ChecksumAlgorithm
+        _ bytes: RawSpan, _ block: Block, of source: WorkUnit?, tables: RawSpan, checksum: ChecksumAlgorithm
     ) throws(ToolError) {
         let (events, lastStatement) = try events(in: bytes, checksum)
         let wasBegun = isStatementBegun
@@ -370,7 +370,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
 extension BackwardWalk where Output: SharedOutput & ~Copyable {
     /// Undoes a stretch of a queue, and passes on the output.
-    mutating func run(_ number: Int, _ stretch: Stretch) throws(ToolError) {
+    mutating func run(_ number: Int, _ stretch: WorkUnit) throws(ToolError) {
         output.begin(number)
         try run(stretch)
         try output.finish()

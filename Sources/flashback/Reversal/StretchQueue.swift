@@ -16,7 +16,7 @@ import ToolArguments
 final class StretchQueue: @unchecked Sendable {  // Mutable state is used only inside the monitor.
     private let monitor = Monitor()
     /// The stretches that were added. They are released when a thread takes them.
-    private var stretches: [Stretch?] = []
+    private var stretches: [WorkUnit?] = []
     private var takenCount = 0
     private var isClosed = false
     private var turn = 0
@@ -32,7 +32,7 @@ final class StretchQueue: @unchecked Sendable {  // Mutable state is used only i
     /// The error that ended the work.
     var error: ToolError? { hasFailed.load(ordering: .acquiring) ? monitor.locked { failure } : nil }
 
-    func add(_ stretch: Stretch) {
+    func add(_ stretch: WorkUnit) {
         monitor.locked {
             stretches.append(stretch)
             monitor.changed()
@@ -64,7 +64,7 @@ final class StretchQueue: @unchecked Sendable {  // Mutable state is used only i
     }
 
     /// Waits for the next stretch; nil if there will be none.
-    func take() -> (number: Int, stretch: Stretch)? {
+    func take() -> (number: Int, stretch: WorkUnit)? {
         monitor.locked {
             while takenCount == stretches.count, !isClosed, failure == nil { monitor.wait() }
             guard failure == nil, takenCount < stretches.count, let stretch = stretches[takenCount] else { return nil }

@@ -18,18 +18,18 @@ struct Rewind {
     private var undo: Undo
     private let target: Target
     private let connect: (_ isLogged: Bool) throws(ToolError) -> Target
-    private let tell: (LogLevel, String) -> Void
+    private let logLine: (LogLevel, String) -> Void
     /// The connection of the last statement.
     private var current: Target
 
     /// - Parameter connect: opens a connection to the server.
     init(
-        _ undo: Undo, tell: @escaping (LogLevel, String) -> Void, connect: @escaping (_ isLogged: Bool) throws(ToolError) -> Target
+        _ undo: Undo, logLine: @escaping (LogLevel, String) -> Void, connect: @escaping (_ isLogged: Bool) throws(ToolError) -> Target
     ) throws(ToolError) {
         self.undo = undo
         self.undo.rewinds = true
         self.connect = connect
-        self.tell = tell
+        self.logLine = logLine
         target = try connect(false)
         current = target
     }
@@ -49,7 +49,7 @@ struct Rewind {
 
     private mutating func rewind(_ inputs: [String]) throws {
         try Self.prepareSession(of: target)
-        undo.schema = try target.schema(undo.rewrite) { [tell] in tell(.warning, $0) }
+        undo.schema = try target.schema(undo.rewrite) { [logLine] in logLine(.warning, $0) }
         let grants = try target.grants()
         let work = try check(undo, inputs, grants)
         for ended in work.plan.endedXA { _ = try changes(of: ended, grants) }
@@ -57,7 +57,7 @@ struct Rewind {
         for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }
         try undoRows(work)
         for ended in work.plan.endedXA where try !target.isPrepared(ended.xid) { try prepareAgain(ended, grants) }
-        tell(.notice, "the transactions are undone at \(target.name)")
+        logLine(.notice, "the transactions are undone at \(target.name)")
     }
 
     private static func prepareSession(of target: Target) throws(ToolError) {
@@ -95,7 +95,7 @@ struct Rewind {
 
     private func examine(_ undo: Undo, _ inputs: [String], _ grants: Grants) throws -> Plan {
         let (plan, verdict) = try undo.examine(inputs)
-        for line in VerdictText.lines(verdict) { tell(.error, line) }
+        for line in VerdictText.lines(verdict) { logLine(.error, line) }
         guard let blocker = verdict.mainBlocker else { return plan }
         if blocker.needsSchema, let statement = grants.statementToSeeAllTables { throw RewindRefusal(.privilege, statement) }
         throw RewindRefusal(blocker)

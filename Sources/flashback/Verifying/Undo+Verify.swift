@@ -9,11 +9,11 @@ extension Undo {
     ///
     /// - Parameters:
     ///   - report: Takes a line for each conflict.
-    ///   - tell: Takes messages for the user.
+    ///   - logLine: Takes messages for the user.
     /// - Returns: Why nothing can be compared, and whether the reason is that names are missing.
     /// - Throws: `conflict` if there are conflicts.
     func verify(
-        _ plan: Plan, on target: Target, report: @escaping (String) -> Void, tell: (LogLevel, String) -> Void
+        _ plan: Plan, on target: Target, report: @escaping (String) -> Void, logLine: (LogLevel, String) -> Void
     ) throws(ToolError) -> (obstacles: [String], needsNames: Bool) {
         let survey = try survey(plan)
         let nameless = survey.namelessTables.sorted().map {
@@ -27,9 +27,9 @@ extension Undo {
         try target.query("COMMIT")
         try target.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         try target.query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
-        try walk(plan, VerifyOutput(target, verification, survey, tell: report))
+        try walk(plan, VerifyOutput(target, verification, survey, logLine: report))
         try target.query("ROLLBACK")
-        tell(
+        logLine(
             .notice,
             "\(verification.comparedCount) rows and keys of \(survey.transactionCount) transactions have been compared at \(target.name)")
         guard verification.conflictCount == 0 else {

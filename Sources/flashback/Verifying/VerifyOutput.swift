@@ -12,7 +12,7 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
     private let target: Target
     private let verification: Verification
     private let survey: Survey
-    private let tell: (String) -> Void
+    private let logLine: (String) -> Void
     private var line = ProgressLine()
 
     private var failure: ToolError?
@@ -44,12 +44,12 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
         var rowText: Range<Int>
     }
 
-    /// - Parameter tell: Takes a line for each conflict.
-    init(_ target: Target, _ verification: Verification, _ survey: Survey, tell: @escaping (String) -> Void) {
+    /// - Parameter logLine: Takes a line for each conflict.
+    init(_ target: Target, _ verification: Verification, _ survey: Survey, logLine: @escaping (String) -> Void) {
         self.target = target
         self.verification = verification
         self.survey = survey
-        self.tell = tell
+        self.logLine = logLine
     }
 
     // MARK: - Events
@@ -205,8 +205,8 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
         TerminalLine.clear()
         let row = String(decoding: UnsafeRawBufferPointer(rebasing: rowTexts.unsafeBytes[question.rowText]), as: UTF8.self)
         let name = TableName(database: question.table.map.database, table: question.table.map.table).quoted
-        guard let place = question.place else { return tell("\(name): \(what): \(row)") }
+        guard let place = question.place else { return logLine("\(name): \(what): \(row)") }
         let gtid = try place.gtid().map { ", \($0)" } ?? ""
-        tell("\(place.path) at byte \(place.offset)\(gtid): \(name): \(what): \(row)")
+        logLine("\(place.path) at byte \(place.offset)\(gtid): \(name): \(what): \(row)")
     }
 }

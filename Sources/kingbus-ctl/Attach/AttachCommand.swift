@@ -73,7 +73,7 @@ struct AttachCommand: CtlCommand {
             throw ClusterError(.failure, "no node's MySQL port is known")
         }
         for warning in attachment.warnings(host: address) {
-            LogLevel.warning.tell(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
+            LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
         }
         try checkLoss(attachment)
         let source = isRun ? try await attach(attachment, mysql) : nil
@@ -102,7 +102,7 @@ struct AttachCommand: CtlCommand {
         let hint =
             "copy the data again from another replica; or change server_id before the server replicates, and run the statements by hand"
         guard !isRun else { throw ClusterError(.failure, reason, hint: hint) }
-        LogLevel.warning.tell("\(reason); \(hint)", tool: "kingbus-ctl", threshold: connection.logLevel)
+        LogLevel.warning.logLine("\(reason); \(hint)", tool: "kingbus-ctl", threshold: connection.logLevel)
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the

@@ -10,7 +10,7 @@ struct ReplicaServer {
         var weight: Int
     }
 
-    var facts: ServerFacts
+    var facts: ObservedServer
     /// The sources in the list of MySQL's automatic failover.
     var sources: [Source] = []
     /// The `server_uuid` of each replica that reads from it.
@@ -31,7 +31,7 @@ struct ReplicaServer {
             channel.filters = waitingFilters
             attached.channels.append(channel)
         }
-        attached.judge()
+        attached.checkRequirements()
         return attached.findings(for: .replica)
     }
 
@@ -48,7 +48,7 @@ struct ReplicaServer {
 extension ReplicaServer {
     /// Asks the server. Nothing is changed there.
     init(of connection: MySQLConnection) throws(ClientError) {
-        facts = try ServerFacts(of: connection)
+        facts = try ObservedServer(of: connection)
         guard !facts.release.isMariaDB else {
             throw ClientError(
                 .unsupported, at: connection.endpoint, "MariaDB cannot replicate from Kingbus, because its GTIDs are different")

@@ -58,7 +58,7 @@ extension ClusterError {
     /// Writes the error to stderr: as a line, or as JSON like that of the API.
     func report(as format: ConnectionOptions.OutputFormat) {
         switch format {
-        case .table: LogLevel.error.tell("\(self)", tool: "kingbus-ctl", threshold: .error)
+        case .table: LogLevel.error.logLine("\(self)", tool: "kingbus-ctl", threshold: .error)
         case .json: writeToStandardError(json + "\n")
         }
     }
@@ -84,5 +84,5 @@ extension ClusterError.Code {
 
 extension CtlCommand {
     /// Prints a warning on stderr, unless the log level hides it.
-    func warn(_ message: String) { LogLevel.warning.tell(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
+    func warn(_ message: String) { LogLevel.warning.logLine(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
 }

@@ -8,7 +8,7 @@ import ToolArguments
 /// Completes names in shells by asking the cluster, with the options that are typed already.
 enum NameCompletion {
     /// The shell waits for the names. After this time it gets none.
-    private static let patience = Duration.milliseconds(300)
+    private static let timeout = Duration.milliseconds(300)
 
     static let members: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
         ask("/v1/members", words) { answer throws(ClusterError) in try answer.decoded(MembersAnswer.self).members.map(\.name) }
@@ -30,7 +30,7 @@ enum NameCompletion {
 
     /// The parser calls this without `async`, so the request runs in a task.
     private static func ask(_ path: String, _ words: [String], _ names: @escaping Names) -> [String] {
-        let deadline = ContinuousClock.now + patience
+        let deadline = ContinuousClock.now + timeout
         let result = Found()
         Task.detached {
             let found = (try? await request(path, words, names)) ?? []

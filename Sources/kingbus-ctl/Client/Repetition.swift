@@ -47,11 +47,11 @@ struct WatchInterval: ExpressibleByArgument, Hashable, CustomStringConvertible {
 protocol RepeatedCommand: CtlCommand {
     var repetition: Repetition { get }
 
-    func look(_ client: AdminClient) async throws(ClusterError) -> Look
+    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView
 }
 
 /// What a command shows once.
-struct Look {
+struct CommandView {
     var answer: AdminClient.Answer
     var outcome = CtlOutcome.success
     /// The answer as text for people.
@@ -61,9 +61,9 @@ struct Look {
 extension RepeatedCommand {
     func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
         guard let interval = repetition.interval?.time else {
-            let look = try await look(client)
-            try print(look.answer, table: look.text)
-            return look.outcome
+            let view = try await view(client)
+            try print(view.answer, table: view.text)
+            return view.outcome
         }
         if connection.output == .table, LiveScreen.open() {
             defer { LiveScreen.close() }
@@ -71,8 +71,8 @@ extension RepeatedCommand {
         }
         while true {
             do throws(ClusterError) {
-                let look = try await look(client)
-                try print(look.answer) { () throws(ClusterError) in try look.text() + "\n" }
+                let view = try await view(client)
+                try print(view.answer) { () throws(ClusterError) in try view.text() + "\n" }
             } catch {
                 guard error.isTemporary else { throw error }
                 error.report(as: connection.output)
@@ -89,7 +89,7 @@ extension RepeatedCommand {
         while true {
             let end = ContinuousClock.now + interval
             let text: String
-            do throws(ClusterError) { text = try await look(client).text() } catch {
+            do throws(ClusterError) { text = try await view(client).text() } catch {
                 guard error.isTemporary else { throw error }
                 text = Wording.wrapped("\(error)", columns: LiveScreen.size.columns).joined(separator: "\n")
             }

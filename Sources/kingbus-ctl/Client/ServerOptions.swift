@@ -25,7 +25,7 @@ struct ServerOptions: ParsableArguments {
         do { url = try parsed() } catch { throw ClusterError(.usage, "\(error)") }
         do throws(ClientError) {
             let credentials = try Credentials(for: url, passwordFile: passwordFile)
-            if let warning = credentials.warning { LogLevel.warning.tell(warning, tool: "kingbus-ctl", threshold: logLevel) }
+            if let warning = credentials.warning { LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: logLevel) }
             return try MySQLConnection(to: credentials.url, password: credentials.password)
         } catch { throw ClusterError(error) }
     }

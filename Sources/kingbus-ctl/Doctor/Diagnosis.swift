@@ -22,10 +22,10 @@ struct Diagnosis {
     let findings: [Finding]
 
     /// - Parameter forFailover: whether the server must also be able to be the primary among registered servers.
-    init(of facts: ServerFacts, forFailover: Bool = false) {
+    init(of facts: ObservedServer, forFailover: Bool = false) {
         var facts = facts
         // The reader does not judge a server that is no MySQL.
-        facts.judge()
+        facts.checkRequirements()
         // Kingbus changes the restored settings itself, when that is safe.
         let primary = forFailover ? facts.findings(for: .primary).filter { $0.levels[.primary] != .restored } : []
         let upstream = facts.findings(for: .upstream).filter { found in
@@ -52,7 +52,7 @@ struct Diagnosis {
 
 extension Diagnosis.Finding {
     /// Words a finding for a script that may be run unread.
-    fileprivate init(_ found: MySQLClient.Finding, for role: Requirement.Role, _ facts: ServerFacts) {
+    fileprivate init(_ found: MySQLClient.Finding, for role: Requirement.Role, _ facts: ObservedServer) {
         var cure = found.cure
         var isNecessary = found.levels[role] != .advice
         switch found.requirement {

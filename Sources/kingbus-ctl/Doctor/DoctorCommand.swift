@@ -40,10 +40,10 @@ struct DoctorCommand: CtlCommand {
 
     func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
         let mysql = try server.connect(logLevel: connection.logLevel)
-        let facts: ServerFacts
+        let facts: ObservedServer
         let account: String
         do throws(ClientError) {
-            facts = try ServerFacts(of: mysql)
+            facts = try ObservedServer(of: mysql)
             account = try mysql.query("SELECT CURRENT_USER()").text(row: 0, column: 0) ?? ""
         } catch { throw ClusterError(error) }
         let diagnosis = Diagnosis(of: facts, forFailover: failover)

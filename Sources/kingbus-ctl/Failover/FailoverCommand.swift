@@ -177,7 +177,7 @@ struct FailoverProgress {
     }
 
     /// A node may not know of the request yet. If the primary is still the same after this time, the change was given up.
-    private static let patience = Duration.seconds(3)
+    private static let startTimeout = Duration.seconds(3)
 
     /// The epoch of the primary that is to be left.
     let epoch: UInt64
@@ -195,7 +195,7 @@ struct FailoverProgress {
         let primary = answer.primary
         if primary.epoch > epoch, primary.step == .open, let name = primary.server { return .done(name, epoch: primary.epoch) }
         if primary.epoch <= epoch, primary.step == .open {
-            guard hasBegun || now - beganAt > Self.patience else { return .waiting(for: reason) }
+            guard hasBegun || now - beganAt > Self.startTimeout else { return .waiting(for: reason) }
             let problems = answer.servers.first { $0.name == primary.server }?.problems ?? []
             return .givenUp(because: ([reason] + problems.filter { !$0.hasPrefix("advice: ") }).joined(separator: "; "))
         }

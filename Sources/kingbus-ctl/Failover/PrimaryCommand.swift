@@ -55,7 +55,7 @@ struct PrimaryCommand: CtlCommand {
                     guard Terminal.write(connection.output == .json ? answer.body : Array(line.utf8)) else { return }
                 } catch {
                     guard error.code == .unreachable || error.code == .timedOut else { throw error }
-                    if !isSilent { LogLevel.notice.tell("\(error); asking again", tool: "kingbus-ctl", threshold: connection.logLevel) }
+                    if !isSilent { LogLevel.notice.logLine("\(error); asking again", tool: "kingbus-ctl", threshold: connection.logLevel) }
                     isSilent = true
                     try? await Task.sleep(for: Self.pause)
                 }

@@ -31,9 +31,9 @@ struct MembersCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var repetition: Repetition
 
-        func look(_ client: AdminClient) async throws(ClusterError) -> Look {
+        func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
             let answer = try await client.get("/v1/members")
-            return Look(answer: answer) { () throws(ClusterError) in
+            return CommandView(answer: answer) { () throws(ClusterError) in
                 let members = try answer.decoded(MembersAnswer.self)
                 let releases = members.featureLevel.map { "\nversion  \(Releases.text(members.members, featureLevel: $0))\n" }
                 return MemberTable.text(members.members) + (releases ?? "")

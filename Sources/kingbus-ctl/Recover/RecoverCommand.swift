@@ -50,7 +50,7 @@ struct RecoverCommand: AsyncParsableCommand {
         if isTable {
             Terminal.write(Array(node.text.utf8))
         } else if let warning = node.warning {
-            LogLevel.warning.tell(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
+            LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
         }
         if !isDone, isTable || !confirmation.dryRun {
             if !confirmation.dryRun { try node.checkIsFree() }

@@ -17,9 +17,9 @@ struct ReplicasCommand: RepeatedCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
 
-    func look(_ client: AdminClient) async throws(ClusterError) -> Look {
+    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
         let answer = try await client.get("/v1/replicas")
-        return Look(answer: answer) { () throws(ClusterError) in
+        return CommandView(answer: answer) { () throws(ClusterError) in
             let replicas = try answer.decoded(ReplicasAnswer.self).replicas
             return replicas.isEmpty ? "no replica is connected\n" : ReplicaTable.text(replicas, hasTimes: true)
         }

@@ -18,12 +18,12 @@ struct SegmentsCommand: RepeatedCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
 
-    func look(_ client: AdminClient) async throws(ClusterError) -> Look {
+    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
         // The files are the node's own, so it needs no leader.
         let answer = try await client.get("/v1/segments") { _ in true }
-        guard connection.output == .table else { return Look(answer: answer) { "" } }
+        guard connection.output == .table else { return CommandView(answer: answer) { "" } }
         let status = try await client.get("/v1/status", from: answer.endpoint).decoded(StatusAnswer.self)
-        return Look(answer: answer) { () throws(ClusterError) in
+        return CommandView(answer: answer) { () throws(ClusterError) in
             Self.table(try answer.decoded(), executed: status.executedGTIDSet)
         }
     }

@@ -27,7 +27,7 @@ struct StatusCommand: RepeatedCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
 
-    func look(_ client: AdminClient) async throws(ClusterError) -> Look {
+    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
         let deadline = ContinuousClock.now + Self.takeoverTime
         while true {
             // Nodes of older releases report only in the body that they have no leader.
@@ -35,7 +35,7 @@ struct StatusCommand: RepeatedCommand {
             let status = try answer.decoded(StatusAnswer.self)
             guard status.isTakingOver, .now < deadline else {
                 let servers = connection.output == .table ? await servers(client, answer.endpoint, status) : []
-                return Look(answer: answer, outcome: status.complaints.isEmpty ? .success : .degraded) {
+                return CommandView(answer: answer, outcome: status.complaints.isEmpty ? .success : .degraded) {
                     StatusText(status: status, palette: Palette(isOn: Terminal.showsColour), servers: servers).text
                 }
             }

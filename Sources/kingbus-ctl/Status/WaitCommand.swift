@@ -22,7 +22,7 @@ struct WaitCommand: CtlCommand {
 
     private static let pollInterval = Duration.milliseconds(100)
     /// How long one node may take for its answer, in the first round and at most. Meanwhile another one could answer.
-    private static let patience = (first: Duration.seconds(1), most: Duration.seconds(10))
+    private static let answerTimeout = (first: Duration.seconds(1), most: Duration.seconds(10))
 
     @OptionGroup var connection: ConnectionOptions
 
@@ -60,7 +60,7 @@ struct WaitCommand: CtlCommand {
         var endpoints = client.endpoints
         /// From the last round in which a node answered.
         var lastObstacles: [String] = []
-        var patience = Self.patience.first
+        var answerTimeout = Self.answerTimeout.first
         /// Whether no node has answered in the last round.
         var isSilent = false
         while true {
@@ -69,7 +69,7 @@ struct WaitCommand: CtlCommand {
             for endpoint in endpoints {
                 let answer: AdminClient.Answer
                 let isOnly = endpoints.count == 1
-                let time = max(isOnly ? deadline - clock.now : min(deadline - clock.now, patience), Self.pollInterval)
+                let time = max(isOnly ? deadline - clock.now : min(deadline - clock.now, answerTimeout), Self.pollInterval)
                 do throws(ClusterError) {
                     answer = try await client.get("/v1/status", from: endpoint, within: time, isRetried: isOnly || isSilent)
                 } catch {
@@ -89,7 +89,7 @@ struct WaitCommand: CtlCommand {
             }
             if !obstacles.isEmpty { lastObstacles = obstacles }
             isSilent = obstacles.isEmpty
-            patience = min(patience * 2, Self.patience.most)
+            answerTimeout = min(answerTimeout * 2, Self.answerTimeout.most)
             guard clock.now + Self.pollInterval < deadline else {
                 throw lastObstacles.isEmpty
                     ? AdminClient.noAnswer(failures)

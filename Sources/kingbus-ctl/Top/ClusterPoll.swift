@@ -4,7 +4,7 @@ import Synchronization
 /// Asks all nodes of a cluster again and again. Each has a task of its own, so that a silent one delays nothing.
 final class ClusterPoll: Sendable {
     private static let interval = Duration.seconds(1)
-    private static let patience = Duration.seconds(3)
+    private static let timeout = Duration.seconds(3)
     /// Members report to each other once a second. After this many seconds without a report, something is wrong.
     static let silence = 1.5
     /// If a report is late, the node is asked again after this time.
@@ -62,6 +62,6 @@ final class ClusterPoll: Sendable {
     }
 
     private func get(_ path: String, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer {
-        try await client.get(path, from: endpoint, within: Self.patience, isRetried: true)
+        try await client.get(path, from: endpoint, within: Self.timeout, isRetried: true)
     }
 }

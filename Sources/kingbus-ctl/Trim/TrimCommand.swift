@@ -49,7 +49,7 @@ struct TrimCommand: CtlCommand {
         }
         if let reason = result.reason {
             let level = result.needsAttention ? LogLevel.warning : .notice
-            level.tell("nothing was cut: \(reason)", tool: "kingbus-ctl", threshold: connection.logLevel)
+            level.logLine("nothing was cut: \(reason)", tool: "kingbus-ctl", threshold: connection.logLevel)
         }
         return .success
     }

@@ -37,7 +37,7 @@ struct UpstreamURLs: Hashable {
     /// - Parameter file: the value of `--password-file`.
     func password(file: String?, _ logLevel: LogLevel) throws(ClusterError) -> String? {
         if password != nil {
-            LogLevel.warning.tell(
+            LogLevel.warning.logLine(
                 "other users of this machine can see a password in a URL; use --password-file", tool: "kingbus-ctl", threshold: logLevel)
         }
         if let file { return try SecretFile.read(file) }

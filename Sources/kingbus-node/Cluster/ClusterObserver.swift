@@ -152,7 +152,7 @@ struct ClusterObserver: Sendable {
         let (status, primary) = (upstream.status, state.settings.failover.primary?.server)
         // Ignore failures from an earlier time as the leader.
         let failures = state.settings.upstream.isStarted ? status.failures : []
-        alerts += (failures + status.complaints).map { AlertAnswer($0, primary: primary) }
+        alerts += (failures + status.warnings).map { AlertAnswer($0, primary: primary) }
         return alerts
     }
 

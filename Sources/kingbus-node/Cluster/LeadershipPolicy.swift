@@ -25,7 +25,7 @@ final class LeadershipPolicy: Sendable {
     private let leaderPreference = Mutex(LeaderPreference())
     /// The earliest time for the next transfer of leadership because of a damaged log file.
     private let nextHandOver = Mutex(NIODeadline.distantPast)
-    private let pullWatch = Mutex(PullWatch(at: .now()))
+    private let stalledLeaderTimer = Mutex(StalledLeaderTimer(at: .now()))
 
     init(
         identity: MemberIdentity, consensus: Consensus, upstream: Upstream, failover: Failover, repair: Repair, observer: ClusterObserver,
@@ -58,7 +58,7 @@ final class LeadershipPolicy: Sendable {
     func leaveIfCutOff() {
         let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
         let silentPrimary = failover.silentPrimary
-        let successors = pullWatch.withLock {
+        let successors = stalledLeaderTimer.withLock {
             $0.successors(isLeader: isLeader, isSilent: silentPrimary != nil, status, at: .now()) {
                 let view = observer.clusterView()
                 return silentPrimary.map(view.voters) ?? view.pullers
@@ -68,7 +68,7 @@ final class LeadershipPolicy: Sendable {
         consensus.loop.execute { [self] in
             guard let target = successors.first(where: consensus.hasCaughtUp) else {
                 // Try again soon, and not only after the pause that follows a transfer.
-                return pullWatch.withLock { $0 = PullWatch(at: .now()) }
+                return stalledLeaderTimer.withLock { $0 = StalledLeaderTimer(at: .now()) }
             }
             logger.notice("leadership is transferred to a node that can read from the primary", metadata: ["node": "\(target.name)"])
             // This fails if the node no longer leads. The new leader then decides.
@@ -80,7 +80,7 @@ final class LeadershipPolicy: Sendable {
     ///
     /// If they are not a majority, no leader could be elected without this node. Its vote is still safe then: only closed files with committed
     /// entries are damaged, and the end of its log is intact. Call this again and again, on the consensus loop.
-    func judgeVote() {
+    func updateMayVote() {
         guard !repair.status.damaged.isEmpty else { return consensus.setMayVote(true) }
         let voters = consensus.committed.snapshot.state.membership.members.filter { $0.role != .learner }
         let view = observer.clusterView()

@@ -15,7 +15,7 @@ final class MembershipMonitor: Sendable {
     /// How long a member must be reachable at another address only. The network to its known address may be broken for a moment.
     private static let movedTime = TimeAmount.seconds(10)
     /// The shortest time for which replicas stay connected to a node without a leader. It is longer than an election.
-    private static let leaderlessPatience = TimeAmount.seconds(5)
+    private static let leaderlessTimeout = TimeAmount.seconds(5)
 
     private let identity: MemberIdentity
     private let consensus: Consensus
@@ -85,17 +85,17 @@ final class MembershipMonitor: Sendable {
     /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
     /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
     /// for a leader.
-    func sendReplicasOn() {
+    func disconnectReplicasIfCutOff() {
         let now = NIODeadline.now()
         let (hasLeader, isRemoved) = (consensus.hasLeader, isRemoved)
         let silence = leaderSeen.withLock { seen in
             if hasLeader { seen = now }
             return now - seen
         }
-        let patience = max(Self.leaderlessPatience, electionTimeout * 3)
-        let isCutOff = silence >= patience || isRemoved
+        let maxSilence = max(Self.leaderlessTimeout, electionTimeout * 3)
+        let isCutOff = silence >= maxSilence || isRemoved
         mysql.setCutOff(isCutOff)
-        if isCutOff { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : patience) }
+        if isCutOff { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
     }
 
     /// Stores the new addresses of members that have moved. Otherwise, no node would know them after a restart of all nodes.

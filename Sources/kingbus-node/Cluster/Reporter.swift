@@ -5,23 +5,23 @@ final class Reporter: @unchecked Sendable {  // Only `loop` uses `task`.
     private static let interval = TimeAmount.seconds(1)
 
     private let loop: any EventLoop
-    private let tell: @Sendable () -> Void
+    private let send: @Sendable () -> Void
     private var task: RepeatedTask?
 
-    /// - Parameter tell: makes a report and sends it; called on `loop`.
-    init(loop: any EventLoop, tell: @escaping @Sendable () -> Void) {
+    /// - Parameter send: makes a report and sends it; called on `loop`.
+    init(loop: any EventLoop, send: @escaping @Sendable () -> Void) {
         self.loop = loop
-        self.tell = tell
+        self.send = send
     }
 
     func start() {
         loop.execute { [self] in
-            task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.interval) { [tell] _ in tell() }
+            task = loop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.interval) { [send] _ in send() }
         }
     }
 
     /// Sends a report now, because something has changed that clients ask the other members about.
-    func tellNow() { loop.execute(tell) }
+    func reportNow() { loop.execute(send) }
 
     func stop() {
         loop.execute { [self] in task?.cancel() }

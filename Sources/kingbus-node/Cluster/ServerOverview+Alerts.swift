@@ -62,7 +62,7 @@ extension ServerOverview {
     }
 
     /// Why clients cannot commit at the primary.
-    private func writes(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func writes(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         let name = server.name
         let lost = view.required.subtracting(facts.executed)
         if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
@@ -96,7 +96,7 @@ extension ServerOverview {
     }
 
     /// Why commits at the primary do not wait for the cluster.
-    private func waiting(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func waiting(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         // Kingbus switches semi-synchronous replication on right after the server was registered.
         guard server.name != added, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
         return AlertAnswer(
@@ -192,7 +192,7 @@ extension ServerOverview {
     }
 
     /// The alert about a server that Kingbus does not change.
-    private func other(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func other(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         guard let reason = server.reasonToLeaveAlone(facts) else { return nil }
         let name = server.name
         var steps = isPrimary(server) && !facts.isGroupMember ? ["Run kingbus-ctl failover --force."] : []
@@ -211,7 +211,7 @@ extension ServerOverview {
         return AlertAnswer(code: .serverOther, message: "\(name) is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "))
     }
 
-    private func serverID(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func serverID(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         // Only one of the two has to change.
         guard let twin = decision.twin(of: server.name), !isPrimary(server),
             twin == settings.openPrimary?.name || twin < server.name || view.facts[twin] == nil
@@ -222,7 +222,7 @@ extension ServerOverview {
     }
 
     /// What the table of requirements has found, without advice.
-    private func wrongSettings(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func wrongSettings(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         let role = role(of: server)
         // Kingbus sets some variables itself while it undoes transactions.
         guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.Note.find) == nil else { return nil }
@@ -251,7 +251,7 @@ extension ServerOverview {
     }
 
     /// The primary needs these settings, too, for the time after a failover.
-    private func channel(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func channel(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         guard facts.channel == nil, settings.servers.count > 1, isPrimary(server) || facts.isReadOnly else { return nil }
         return AlertAnswer(
             code: .serverReplication, message: "\(server.name) has no settings for replication from the cluster",
@@ -262,7 +262,7 @@ extension ServerOverview {
 
     // MARK: - Replicas and former primaries
 
-    private func writable(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func writable(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         guard !facts.isReadOnly, server.name != added || !facts.isReplicating, [.member, .held].contains(server.standing) else {
             return nil
         }
@@ -274,7 +274,7 @@ extension ServerOverview {
                 + Cure(["SET GLOBAL super_read_only = ON"]).hint(at: name))
     }
 
-    private func replication(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func replication(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         let name = server.name
         // This node's log may be some milliseconds behind the one from which the server replicates.
         let errant = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
@@ -317,7 +317,7 @@ extension ServerOverview {
                 : "If this stays, look there for a lock, a large transaction or a slow disk.")
     }
 
-    private func returning(_ server: RegisteredServer, _ facts: ServerFacts) -> AlertAnswer? {
+    private func returning(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         guard server.standing != .held else { return nil }
         let failure = failure(at: server)
         // Advice has become necessary.

@@ -38,7 +38,7 @@ struct SettingsProposer: Sendable {
         case nil: return
         case let error as AdminError: throw error
         case let error as ClusterSettings.LevelError: throw AdminError(error, observer.clusterView().obstacles(to: error.level))
-        case let error as SetupError: throw .notEncrypted(error)
+        case let error as NodeError: throw .notEncrypted(error)
         case let error?: throw AdminError.unexpected(error, logger)
         }
     }

@@ -18,13 +18,13 @@ struct CertificateDates: Hashable, Sendable {
     /// Refuses files that were replaced by certificates which cannot be used now.
     ///
     /// - Parameter inUse: a certificate that has expired in use does not prevent the reload of other files.
-    static func check(_ next: [CertificateDates], inUse: [CertificateDates], at now: Int64) throws(SetupError) {
+    static func check(_ next: [CertificateDates], inUse: [CertificateDates], at now: Int64) throws(NodeError) {
         for dates in next where !inUse.contains(dates) {
             guard now < dates.end else {
-                throw SetupError("the certificate \(dates.file) of --\(dates.option) has expired on \(dates.endText)")
+                throw NodeError("the certificate \(dates.file) of --\(dates.option) has expired on \(dates.endText)")
             }
             guard now >= dates.begin else {
-                throw SetupError("the certificate \(dates.file) of --\(dates.option) is not valid before \(Self.text(dates.begin))")
+                throw NodeError("the certificate \(dates.file) of --\(dates.option) is not valid before \(Self.text(dates.begin))")
             }
         }
     }
@@ -48,8 +48,8 @@ struct CertificateDates: Hashable, Sendable {
 extension NodeConfiguration {
     /// The certificates of the ports, and of the authorities that sign those of other nodes and clients.
     ///
-    /// - Throws: ``SetupError`` if a file has none.
-    func certificates() throws(SetupError) -> [CertificateDates] {
+    /// - Throws: ``NodeError`` if a file has none.
+    func certificates() throws(NodeError) -> [CertificateDates] {
         let files = [
             ("peer-tls-cert", peerTLS?.certificate), ("peer-tls-ca", peerTLS?.authority), ("mysql-tls-cert", mysqlTLS?.certificate),
             ("mysql-tls-ca", mysqlAuthority), ("admin-tls-cert", adminTLS?.certificate),
@@ -58,13 +58,13 @@ extension NodeConfiguration {
         for case (let option, let file?) in files {
             let certificates: [NIOSSLCertificate]
             do { certificates = try NIOSSLCertificate.fromPEMFile(file) } catch {
-                throw SetupError("the certificate \(file) of --\(option) cannot be used: \(error)")
+                throw NodeError("the certificate \(file) of --\(option) cannot be used: \(error)")
             }
             let (begins, ends) = (certificates.map { Int64($0.notValidBefore) }, certificates.map { Int64($0.notValidAfter) })
             // A chain needs all of its certificates. Of several authorities, such as an old and a new one, one is enough.
             let isChain = option.hasSuffix("cert")
             guard let begin = isChain ? begins.max() : begins.min(), let end = isChain ? ends.min() : ends.max() else {
-                throw SetupError("the file \(file) of --\(option) does not contain a certificate")
+                throw NodeError("the file \(file) of --\(option) does not contain a certificate")
             }
             found.append(CertificateDates(option: option, file: file, begin: begin, end: end))
         }

@@ -13,9 +13,9 @@ struct InitialCluster: Hashable, Sendable, CustomStringConvertible {
 
     let entries: [Entry]
 
-    /// - Throws: ``SetupError`` with the mistake in the text.
+    /// - Throws: ``NodeError`` with the mistake in the text.
     init(parsing text: String) throws {
-        func wrong(_ reason: String) -> SetupError { SetupError("--initial-cluster \(text): \(reason)", exitCode: 64) }
+        func wrong(_ reason: String) -> NodeError { NodeError("--initial-cluster \(text): \(reason)", exitCode: 64) }
         var entries: [Entry] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             let sides = part.split(separator: "=", maxSplits: 1)

@@ -12,9 +12,9 @@ extension NodeConfiguration {
         if let mysqlAuthority {
             let authorities: [NIOSSLCertificate]
             do { authorities = try NIOSSLCertificate.fromPEMFile(mysqlAuthority) } catch {
-                throw SetupError("--mysql-tls-ca \(mysqlAuthority) cannot be used: \(ConnectionReason.describe(error))")
+                throw NodeError("--mysql-tls-ca \(mysqlAuthority) cannot be used: \(ConnectionReason.describe(error))")
             }
-            guard !authorities.isEmpty else { throw SetupError("--mysql-tls-ca \(mysqlAuthority) does not contain a certificate") }
+            guard !authorities.isEmpty else { throw NodeError("--mysql-tls-ca \(mysqlAuthority) does not contain a certificate") }
             tls.trustRoots = .certificates(authorities)
             tls.certificateVerification = .optionalVerification
         }

@@ -4,7 +4,7 @@ import NodeBase
 
 extension NodeConfiguration {
     /// Logs that the options for the first user have no effect, if the cluster has other users or another password.
-    func tellIgnoredUser(_ settings: ClusterSettings, _ sealer: Sealer, _ logger: Logger) {
+    func logIgnoredUser(_ settings: ClusterSettings, _ sealer: Sealer, _ logger: Logger) {
         guard let (name, password) = replicaUser, !settings.users.isEmpty else { return }
         guard let user = settings.users.first(where: { $0.name == name }) else {
             return logger.notice("--replica-user is ignored: the cluster has other users; add this one with kingbus-ctl users add \(name)")

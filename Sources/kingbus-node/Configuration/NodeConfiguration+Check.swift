@@ -4,7 +4,7 @@ import NodeBase
 extension NodeConfiguration {
     /// Reads the files that a start reads, and changes nothing: `--check-config`.
     ///
-    /// - Throws: ``SetupError`` for the first file that cannot be used.
+    /// - Throws: ``NodeError`` for the first file that cannot be used.
     func checkFiles() throws {
         _ = try PortCredentials(self)
         let files = FileManager.default

@@ -81,7 +81,7 @@ struct NodeConfiguration: Sendable {
     /// Refuses a MySQL port that other machines can reach if the options name no user. Call this only if the cluster has no users yet.
     func checkReplicaUser() throws {
         guard replicaUser == nil, !mysqlListen.isLoopback, !isInsecure else { return }
-        throw SetupError(
+        throw NodeError(
             "--mysql-listen \(mysqlListen) is reachable from other machines and needs --replica-user and --replica-password-file (or --insecure)",
             exitCode: 64)
     }

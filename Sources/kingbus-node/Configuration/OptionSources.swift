@@ -23,19 +23,19 @@ struct OptionSources {
         }
         let bytes: Data
         do { bytes = try Data(contentsOf: URL(filePath: path)) } catch {
-            throw SetupError("the configuration file \(path) cannot be read: \(error.localizedDescription)")
+            throw NodeError("the configuration file \(path) cannot be read: \(error.localizedDescription)")
         }
         guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
-            throw SetupError("the configuration file \(path) cannot be read: it is not UTF-8")
+            throw NodeError("the configuration file \(path) cannot be read: it is not UTF-8")
         }
         var values: [String: [String]] = [:]
         let node: Yams.Node?
         do { node = try Yams.compose(yaml: text) } catch {
-            throw SetupError("the configuration file \(path) is not YAML: \(error)", exitCode: 64)
+            throw NodeError("the configuration file \(path) is not YAML: \(error)", exitCode: 64)
         }
         guard let mapping = node?.mapping else {
             guard node == nil || node?.null != nil else {
-                throw SetupError(
+                throw NodeError(
                     "the configuration file \(path) contains no options; write one per line, as in data-dir: /var/lib/kingbus", exitCode: 64
                 )
             }
@@ -44,20 +44,20 @@ struct OptionSources {
         }
         for (key, value) in mapping {
             guard let name = key.string, known.contains(name) else {
-                throw SetupError("\(key.string ?? "a key") in \(path) is not an option of kingbus-node", exitCode: 64)
+                throw NodeError("\(key.string ?? "a key") in \(path) is not an option of kingbus-node", exitCode: 64)
             }
             if let items = value.sequence {
                 guard items.count < 2 || name == Self.listOption else {
-                    throw SetupError("\(name) in \(path) must have one value, not \(items.count)", exitCode: 64)
+                    throw NodeError("\(name) in \(path) must have one value, not \(items.count)", exitCode: 64)
                 }
                 values[name] = try items.map { item in
-                    guard let scalar = item.scalar else { throw SetupError("\(name) in \(path) must be a list of values", exitCode: 64) }
+                    guard let scalar = item.scalar else { throw NodeError("\(name) in \(path) must be a list of values", exitCode: 64) }
                     return scalar.string
                 }
             } else if let scalar = value.scalar {
                 values[name] = [scalar.string]
             } else {
-                throw SetupError("\(name) in \(path) must be a value or a list", exitCode: 64)
+                throw NodeError("\(name) in \(path) must be a value or a list", exitCode: 64)
             }
         }
         file = values
@@ -79,7 +79,7 @@ struct OptionSources {
         switch text.lowercased() {
         case "true", "yes", "on", "1": return true
         case "false", "no", "off", "0": return false
-        default: throw SetupError("\(name) must be true or false, not \(text)", exitCode: 64)
+        default: throw NodeError("\(name) must be true or false, not \(text)", exitCode: 64)
         }
     }
 }

@@ -14,7 +14,7 @@ struct PortCredentials {
     /// Nil for a port without TLS.
     let peerTLS: PeerTLS?
 
-    /// - Throws: ``SetupError`` for the first file that cannot be used.
+    /// - Throws: ``NodeError`` for the first file that cannot be used.
     init(_ configuration: NodeConfiguration) throws {
         tokens = try AdminTokens(configuration)
         adminTLS = try configuration.adminTLS.map { try $0.serverConfiguration() }
@@ -27,17 +27,17 @@ struct PortCredentials {
 extension AdminTokens {
     /// The tokens in the files that the configuration names.
     ///
-    /// - Throws: ``SetupError`` if a file contains no token.
-    init(_ configuration: NodeConfiguration) throws(SetupError) {
+    /// - Throws: ``NodeError`` if a file contains no token.
+    init(_ configuration: NodeConfiguration) throws(NodeError) {
         self.init(
             full: try Self.token(configuration.adminToken, "admin-token-file"),
             read: try Self.token(configuration.adminReadToken, "admin-read-token-file"))
     }
 
-    private static func token(_ secret: SecretBytes?, _ option: String) throws(SetupError) -> AdminToken? {
+    private static func token(_ secret: SecretBytes?, _ option: String) throws(NodeError) -> AdminToken? {
         guard let secret else { return nil }
         guard let token = AdminToken(secret.withBytes { Array($0) }) else {
-            throw SetupError("the file of --\(option) has no token: one line of visible ASCII characters")
+            throw NodeError("the file of --\(option) has no token: one line of visible ASCII characters")
         }
         return token
     }

@@ -9,7 +9,7 @@ enum SelfSignedCertificate {
 
     /// A server's TLS settings with a new key.
     ///
-    /// - Throws: ``SetupError`` if libcrypto fails.
+    /// - Throws: ``NodeError`` if libcrypto fails.
     static func serverConfiguration() throws -> TLSConfiguration {
         let (certificate, key) = try make()
         do {
@@ -19,12 +19,12 @@ enum SelfSignedCertificate {
             configuration.minimumTLSVersion = .tlsv12
             return configuration
         } catch {
-            throw SetupError("the certificate that was created for the MySQL port cannot be used: \(error)")
+            throw NodeError("the certificate that was created for the MySQL port cannot be used: \(error)")
         }
     }
 
     private static func make() throws -> (certificate: [UInt8], key: [UInt8]) {
-        let failed = SetupError("no certificate can be created for the MySQL port; give one with --mysql-tls-cert and --mysql-tls-key")
+        let failed = NodeError("no certificate can be created for the MySQL port; give one with --mysql-tls-cert and --mysql-tls-key")
         guard let key = makeKey(), let certificate = X509_new() else { throw failed }
         defer {
             EVP_PKEY_free(key)

@@ -8,16 +8,16 @@ extension NodeConfiguration.TLSFiles {
         let chain: [NIOSSLCertificateSource]
         let privateKey: NIOSSLPrivateKey
         do { chain = try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) } } catch {
-            throw SetupError("the certificate \(certificate) cannot be used: \(ConnectionReason.describe(error))")
+            throw NodeError("the certificate \(certificate) cannot be used: \(ConnectionReason.describe(error))")
         }
         do { privateKey = try NIOSSLPrivateKey(file: key, format: .pem) } catch {
-            throw SetupError("the key \(key) cannot be used: \(ConnectionReason.describe(error))")
+            throw NodeError("the key \(key) cannot be used: \(ConnectionReason.describe(error))")
         }
         var configuration = TLSConfiguration.makeServerConfiguration(certificateChain: chain, privateKey: .privateKey(privateKey))
         // Like MySQL since 8.0.28: older versions of TLS are not secure.
         configuration.minimumTLSVersion = .tlsv12
         do { _ = try NIOSSLContext(configuration: configuration) } catch {
-            throw SetupError("the key \(key) does not belong to the certificate \(certificate)")
+            throw NodeError("the key \(key) does not belong to the certificate \(certificate)")
         }
         return configuration
     }

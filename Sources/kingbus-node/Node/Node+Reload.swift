@@ -15,10 +15,10 @@ extension Node {
             let nextCertificates = try next.certificates()
             try CertificateDates.check(nextCertificates, inUse: observer.certificates.value, at: Int64(UnixTime.now.seconds))
             guard !credentials.tokens.isEmpty || admin.tokens.value.isEmpty else {
-                throw SetupError("without a token, every client that reaches the admin port could use it; restart the node to allow that")
+                throw NodeError("without a token, every client that reaches the admin port could use it; restart the node to allow that")
             }
             guard (next.mysqlAuthority == nil) == (configuration.mysqlAuthority == nil) else {
-                throw SetupError("--mysql-tls-ca cannot be added or removed while the node runs; restart it")
+                throw NodeError("--mysql-tls-ca cannot be added or removed while the node runs; restart it")
             }
             // If the secret file is missing now, it must still be possible to replace expired certificates.
             let secrets = try KeyFile.reread(next.secretFile)

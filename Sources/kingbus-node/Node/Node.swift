@@ -74,7 +74,7 @@ final class Node: AdminBackend, Sendable {
         let (configuration, log, sealer, state) = (start.configuration, start.log, start.sealer, start.state)
         let recovered = log.recovered
         sealer.follow(state.settings)
-        guard let firstSegment = log.catalog.segments().first else { throw SetupError("the log in \(log.directory) has no segment") }
+        guard let firstSegment = log.catalog.segments().first else { throw NodeError("the log in \(log.directory) has no segment") }
         let committedState = recovered.committedState ?? firstSegment.startState
         committed = CommittedLog(
             CommittedLog.Snapshot(
@@ -109,7 +109,7 @@ final class Node: AdminBackend, Sendable {
             log: log, minimum: configuration.minimumFree, needed: { upstream.status.neededBytes },
             loop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger,
             onChange: { upstream.setLacksSpace($0, on: .own) }, onStall: { NodeFailure().end($0) },
-            onSlowness: { reporter.value?.tellNow() })
+            onSlowness: { reporter.value?.reportNow() })
         repair = try Repair(start, committed, diskGuard, logger)
         self.configuration = configuration
         self.reread = reread
@@ -147,7 +147,7 @@ final class Node: AdminBackend, Sendable {
         if !configuration.mysqlListen.isLoopback, !configuration.isInsecure {
             if accounts.isEmpty { try configuration.checkReplicaUser() }
             if let user = accounts.first(where: { $0.value.verifiers(at: UnixTime.now.seconds).contains(where: \.isEmptyPassword) })?.key {
-                throw SetupError(
+                throw NodeError(
                     "--mysql-listen \(configuration.mysqlListen) is reachable from other machines, and the cluster's user '\(user)' has no password; listen on 127.0.0.1, and set one with kingbus-ctl users passwd \(user) (or --insecure)",
                     exitCode: 64)
             }
@@ -166,7 +166,7 @@ final class Node: AdminBackend, Sendable {
             return try ServerHandshake.Configuration(
                 serverVersion: LogState.syntheticServerVersion, offersTLS: true, requiresTLS: configuration.mysqlRequiresTLS,
                 requiresCertificate: configuration.mysqlAuthority != nil)
-        } catch { throw SetupError("no keys can be made: \(error)") }
+        } catch { throw NodeError("no keys can be made: \(error)") }
     }
 
     // MARK: - Life
@@ -221,7 +221,7 @@ final class Node: AdminBackend, Sendable {
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }
         handlers.outdated = { NodeFailure().refuse($0.message) }
         handlers.unreadable = { NodeFailure().end("this node cannot read the leader's log: \($0.reason)") }
-        let reporter = Reporter(loop: ports.serving.next()) { [self] in tellOthers() }
+        let reporter = Reporter(loop: ports.serving.next()) { [self] in tick() }
         self.reporter.set(reporter)
         // A node that was down for a long time needs time to read what it lacks. If there is no leader, clients are not kept waiting for so long.
         mysql.setCatchUp { completion in
@@ -238,7 +238,7 @@ final class Node: AdminBackend, Sendable {
         }
         let firstSettings = committed.snapshot.state.settings
         consensus.loop.execute { [configuration, handlers] in
-            self.leadership.judgeVote()
+            self.leadership.updateMayVote()
             consensus.onFatal = { NodeFailure().end($0) }
             consensus.onIngestTermChange = { [self] term in
                 if term != nil {
@@ -247,7 +247,7 @@ final class Node: AdminBackend, Sendable {
                     seeder.seedIfEmpty()
                 }
                 upstream.ingestTermChanged(term)
-                reporter.tellNow()
+                reporter.reportNow()
             }
             consensus.onSettingsChange = { [self] settings in
                 secretRotation.applyPasswords(in: settings)
@@ -273,19 +273,19 @@ final class Node: AdminBackend, Sendable {
         }
         diskGuard.start()
         reporter.start()
-        failover.start(cluster: { [self] in clusterView() }, onChange: { reporter.tellNow() })
+        failover.start(cluster: { [self] in clusterView() }, onChange: { reporter.reportNow() })
         repairTask.withLock { $0 = Task { [repair] in await repair.run() } }
     }
 
     /// Runs the periodic jobs of the parts, and sends this node's report: once a second, and after changes that other members must know.
-    private func tellOthers() {
+    private func tick() {
         reportRole()
         consensus.loop.execute { [self] in
-            leadership.judgeVote()
+            leadership.updateMayVote()
             consensus.raiseFeatureLevel(observer.reports.levelSupport(term: consensus.term, leader: consensus.id))
         }
         membership.checkMembership()
-        membership.sendReplicasOn()
+        membership.disconnectReplicasIfCutOff()
         secretRotation.keepSecret()
         let isAlone = committed.snapshot.state.membership.members.count < 2
         upstream.setLacksSpace(!isAlone && clusterView().isFullElsewhere, on: .others)

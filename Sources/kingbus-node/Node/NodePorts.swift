@@ -17,7 +17,7 @@ struct NodePorts: Sendable {
     /// Loops for the connections to the MySQL port.
     let serving: MultiThreadedEventLoopGroup
 
-    /// - Throws: ``SetupError`` if one of the ports cannot be opened.
+    /// - Throws: ``NodeError`` if one of the ports cannot be opened.
     static func open(_ configuration: NodeConfiguration, _ logger: Logger) async throws -> NodePorts {
         let phase = Reloadable(StartPhase.opening)
         let admin = try await AdminPort.open(

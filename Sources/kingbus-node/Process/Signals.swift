@@ -15,7 +15,7 @@ struct HangupService: Service {
 /// Runs `body` until it returns or the process is asked to stop.
 ///
 /// - Returns: nil if SIGTERM or SIGINT came first.
-func untilToldToStop<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result? {
+func untilStopSignal<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result? {
     try await withThrowingTaskGroup(of: Result?.self) { group in
         group.addTask { try await body() }
         group.addTask {

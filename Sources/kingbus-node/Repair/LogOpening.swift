@@ -11,23 +11,23 @@ struct LogOpening: Sendable {
     private static let pause = Duration.seconds(1)
     /// The time for which the node keeps asking if no member has a copy. A member may not know yet that the entries are committed, or may still have
     /// to repair its own copy.
-    private static let patience = Duration.seconds(60)
+    private static let timeout = Duration.seconds(60)
 
     let configuration: NodeConfiguration
     let phase: Reloadable<StartPhase>
     let logger: Logger
 
-    /// - Throws: ``SetupError`` if another process has the data directory open. Other errors are for ``open()``.
-    static func checkIsFree(_ configuration: NodeConfiguration) throws(SetupError) {
+    /// - Throws: ``NodeError`` if another process has the data directory open. Other errors are for ``open()``.
+    static func checkIsFree(_ configuration: NodeConfiguration) throws(NodeError) {
         do throws(LogError) { try Log.checkIsFree(directory: configuration.dataDirectory) } catch {
             if error.code == .locked { throw unusable(error) }
         }
     }
 
-    private static func unusable(_ error: LogError) -> SetupError { SetupError("the data directory cannot be used: \(error)") }
+    private static func unusable(_ error: LogError) -> NodeError { NodeError("the data directory cannot be used: \(error)") }
 
     /// - Returns: nil if the process received SIGTERM or SIGINT while it repaired the log.
-    /// - Throws: ``SetupError`` if the directory cannot be used. The message says how to bring the node back.
+    /// - Throws: ``NodeError`` if the directory cannot be used. The message says how to bring the node back.
     func open() async throws -> Log? {
         while true {
             let damage: LogDamage
@@ -47,7 +47,7 @@ struct LogOpening: Sendable {
             }
             logger.error("the log is damaged, and the other members are asked for a copy: \(damage.error)")
             phase.set(.repairing)
-            guard try await untilToldToStop({ try await repair(damage) }) != nil else { return nil }
+            guard try await untilStopSignal({ try await repair(damage) }) != nil else { return nil }
             phase.set(.opening)
         }
     }
@@ -55,7 +55,7 @@ struct LogOpening: Sendable {
     // MARK: - What is damaged
 
     /// The damage that recovery has found, if other members can replace the file.
-    private func damage(_ error: LogError) throws(SetupError) -> LogDamage {
+    private func damage(_ error: LogError) throws(NodeError) -> LogDamage {
         let unusable = Self.unusable(error)
         // If the disk cannot read a file, the file is lost, too. Other members may have a copy.
         guard error.code == .corruption || error.code == .io else { throw unusable }
@@ -65,13 +65,13 @@ struct LogOpening: Sendable {
         throw error.code == .corruption ? refusal(error, isAlone: isAlone) : unusable
     }
 
-    private func refusal(_ error: LogError, isAlone: Bool, _ reason: String = "") -> SetupError {
+    private func refusal(_ error: LogError, isAlone: Bool, _ reason: String = "") -> NodeError {
         let way =
             isAlone
             ? "It was the only member, and nobody else has what is lost. To begin anew, with what the upstream still has: move the data "
                 + "directory away"
             : PeerAdmission.newBeginning(name: configuration.name, address: "\(configuration.peerAdvertise)")
-        return SetupError("the data directory cannot be used: \(error)\(reason). \(way)", exitCode: 65)
+        return NodeError("the data directory cannot be used: \(error)\(reason). \(way)", exitCode: 65)
     }
 
     // MARK: - Repairing
@@ -102,14 +102,14 @@ struct LogOpening: Sendable {
         let disk = try RealFileSystem().capacity(of: configuration.dataDirectory)
         let space = DiskGuard.Space(freeBytes: disk.freeBytes, minimumBytes: configuration.minimumFree.bytes(of: disk.totalBytes))
         guard !space.hasRoom(for: bytes) else { return }
-        throw SetupError(
+        throw NodeError(
             "a damaged file of the log can be replaced only with \(bytes) bytes of room in \(configuration.dataDirectory) beside the \(space.minimumBytes) of --min-free, and \(space.freeBytes) are free"
         )
     }
 
     private func complete(_ damage: LogDamage, _ source: SegmentSource) async throws {
         var said = ""
-        let end = ContinuousClock.now + Self.patience
+        let end = ContinuousClock.now + Self.timeout
         while true {
             do {
                 let incoming = try damage.begin()
@@ -132,7 +132,7 @@ struct LogOpening: Sendable {
                 said = "\(failure)"
                 try await Task.sleep(for: Self.pause)
             } catch let error as LogError {
-                throw SetupError("a copy of a damaged file cannot be stored: \(error)")
+                throw NodeError("a copy of a damaged file cannot be stored: \(error)")
             }
         }
     }

@@ -83,12 +83,12 @@ final class Repair: Sendable {
     /// Works until the task is cancelled.
     func run() async {
         async let rounds: Void = goRound()
-        let pace = Pace(bytesPerSecond: options.suspectBytesPerSecond)
+        let rateLimiter = RateLimiter(bytesPerSecond: options.suspectBytesPerSecond)
         var pauses: [UInt64: (length: Duration, end: ContinuousClock.Instant)] = [:]
         while !Task.isCancelled {
-            for index in log.catalog.takeSuspects().sorted() { await examine(index, pace) }
+            for index in log.catalog.takeSuspects().sorted() { await examine(index, rateLimiter) }
             for damage in status.damaged where pauses[damage.firstIndex].map({ $0.end <= .now }) ?? true {
-                await mend(damage, pace)
+                await mend(damage, rateLimiter)
                 let length = pauses[damage.firstIndex].map { min($0.length * 2, options.longestPause) } ?? options.interval
                 pauses[damage.firstIndex] = (length, .now + length)
             }
@@ -103,12 +103,12 @@ final class Repair: Sendable {
 
     /// Reads all closed segments again and again.
     private func goRound() async {
-        let pace = Pace(bytesPerSecond: options.bytesPerSecond)
+        let rateLimiter = RateLimiter(bytesPerSecond: options.bytesPerSecond)
         var pause = options.firstRoundDelay
         while (try? await Task.sleep(for: pause)) != nil {
             var next: UInt64 = 0
             while !Task.isCancelled, let segment = log.catalog.segments().dropLast().first(where: { $0.firstIndex >= next }) {
-                await examine(segment.firstIndex, pace)
+                await examine(segment.firstIndex, rateLimiter)
                 next = segment.firstIndex + 1
             }
             if Task.isCancelled { return }
@@ -118,10 +118,10 @@ final class Repair: Sendable {
     }
 
     /// Reads a segment, and stores the damage if there is any.
-    private func examine(_ index: UInt64, _ pace: Pace) async {
+    private func examine(_ index: UInt64, _ rateLimiter: RateLimiter) async {
         // Check it twice. The first error may have another cause, such as a lack of file descriptors.
-        guard !status.damaged.contains(where: { $0.firstIndex == index }), case .damaged = await judge(index, pace),
-            case .damaged(let error) = await judge(index, pace)
+        guard !status.damaged.contains(where: { $0.firstIndex == index }), case .damaged = await check(index, rateLimiter),
+            case .damaged(let error) = await check(index, rateLimiter)
         else { return }
         guard let segment = log.catalog.segment(holding: index), segment.firstIndex == index else { return }
         let reason = error.offset.map { "\(error.reason), at byte \($0)" } ?? error.reason
@@ -131,14 +131,14 @@ final class Repair: Sendable {
         await attempt("the damage cannot be noted on disk") { [log] in _ = try log.incomingSegment(contents) }
     }
 
-    private enum Judgement {
+    private enum CheckResult {
         case sound, gone
         case damaged(LogError)
         /// The file cannot be checked now, or it is not known yet whether its entries are committed.
         case unknown
     }
 
-    private func judge(_ index: UInt64, _ pace: Pace) async -> Judgement {
+    private func check(_ index: UInt64, _ rateLimiter: RateLimiter) async -> CheckResult {
         do {
             let pool = NIOThreadPool.singleton
             let visible = committed.visibleIndex
@@ -153,7 +153,7 @@ final class Repair: Sendable {
             guard let scan else { return .unknown }
             var offset = scan.offset
             while try await pool.runIfActive({ try scan.advance(over: Self.scannedAtOnce) }) {
-                try await pace.wait(for: Int(scan.offset - offset))
+                try await rateLimiter.wait(for: Int(scan.offset - offset))
                 offset = scan.offset
                 try Task.checkCancellation()
             }
@@ -169,11 +169,11 @@ final class Repair: Sendable {
 
     // MARK: - Replacing
 
-    private func mend(_ damage: SegmentDamage, _ pace: Pace) async {
+    private func mend(_ damage: SegmentDamage, _ rateLimiter: RateLimiter) async {
         let index = damage.firstIndex
         guard log.catalog.segments().contains(where: { $0.firstIndex == index }) else { return await forget(index) }
         // An operator may have restored the file. Or it could not be read for a while, and is not damaged.
-        switch await judge(index, pace) {
+        switch await check(index, rateLimiter) {
         case .sound, .gone: return await forget(index)
         case .unknown: return
         case .damaged(let error): change(index) { $0.reason = $0.reason ?? error.reason }

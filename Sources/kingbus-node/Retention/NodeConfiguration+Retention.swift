@@ -3,7 +3,7 @@ import Logging
 
 extension NodeConfiguration {
     /// Logs which of these options have no effect, because the cluster has other settings.
-    func tellIgnoredRetention(_ settings: ClusterSettings, _ logger: Logger) {
+    func logIgnoredRetention(_ settings: ClusterSettings, _ logger: Logger) {
         if let segmentSize, segmentSize != settings.segmentSize {
             logger.notice(
                 "--segment-size \(segmentSize) is ignored: the cluster's segments have \(settings.segmentSize) bytes; change it with kingbus-ctl retention set"

@@ -22,7 +22,7 @@ enum Bootstrap {
         settings.featureLevel = level
         try fill(&settings, configuration, sealer)
         do { try settings.checkLevel() } catch {
-            throw SetupError("\(error); upgrade them, or start without it and set it later with kingbus-ctl upstream set", exitCode: 64)
+            throw NodeError("\(error); upgrade them, or start without it and set it later with kingbus-ctl upstream set", exitCode: 64)
         }
         let derivedID = UInt32(truncatingIfNeeded: clusterID.low) & 0x7fff_ffff | 1
         let empty = LogState(
@@ -37,7 +37,7 @@ enum Bootstrap {
     /// Stores the entry that a cluster's log begins with, in an empty log.
     static func store(_ entry: LogEntry, in log: Log) throws {
         log.submit(
-            LogWrite(hardState: StoredHardState(term: entry.header.term), beginsAnew: entry.header.index > 1, entries: [entry]))
+            LogWrite(hardState: StoredHardState(term: entry.header.term), installsSnapshot: entry.header.index > 1, entries: [entry]))
         _ = try log.step()
     }
 

@@ -16,13 +16,13 @@ struct ForcedCluster: Sendable {
 
     /// - Parameter log: the node's log, which is not started.
     /// - Returns: whether the log was changed. It is stopped then, and must be opened again.
-    /// - Throws: ``SetupError`` if the log is empty, the cluster has a majority, a member refuses this data directory, or the log cannot be written.
+    /// - Throws: ``NodeError`` if the log is empty, the cluster has a majority, a member refuses this data directory, or the log cannot be written.
     func carryOut(on log: Log) async throws -> Bool {
         let recovered = log.recovered
         guard let state = recovered.state else {
             // If the node joined a cluster now, the option would stay in force. At a later start at which no other member answers, the node would
             // leave that cluster.
-            throw SetupError(
+            throw NodeError(
                 "--force-new-cluster is refused: the data directory \(log.directory) has no log. Start the node without the option",
                 exitCode: 64)
         }
@@ -35,11 +35,11 @@ struct ForcedCluster: Sendable {
         let others = state.membership.members.filter { memberID($0) != memberID(recovered.identity) }
         let running = try await running(others, log, state.clusterID)
         guard !Self.hasMajority(running, of: state.membership, with: recovered.identity) else {
-            throw SetupError(
+            throw NodeError(
                 "--force-new-cluster is refused: the cluster has a majority, because \(running.map(\.name).joined(separator: " and ")) can be reached. Start the node without the option. If this is a copy of a member's data for another cluster, first run: kingbus-ctl recover --force-new-cluster \(log.directory)",
                 exitCode: 64)
         }
-        do throws(LogError) { try log.forceNewCluster() } catch { throw SetupError("--force-new-cluster cannot be carried out: \(error)") }
+        do throws(LogError) { try log.forceNewCluster() } catch { throw NodeError("--force-new-cluster cannot be carried out: \(error)") }
         log.stop()
         logger.warning(
             "this node continues as the only member of a new cluster. Transactions that only the former members have stored are missing, unless the upstream still has them",
@@ -61,7 +61,7 @@ struct ForcedCluster: Sendable {
 
     /// The members that answer, and belong to the same cluster as this node's log.
     ///
-    /// - Throws: ``SetupError`` if one of them remembers a newer state of this data directory, or has begun a new cluster itself. A second new
+    /// - Throws: ``NodeError`` if one of them remembers a newer state of this data directory, or has begun a new cluster itself. A second new
     ///   cluster beside that one would store other transactions, and could choose another primary.
     private func running(_ members: [Common.Member], _ log: Log, _ clusterID: SourceID) async throws -> [Common.Member] {
         guard !members.isEmpty else { return [] }
@@ -89,7 +89,7 @@ struct ForcedCluster: Sendable {
             return (found, refusal)
         }
         await peers.close()
-        if let refusal { throw SetupError("--force-new-cluster is refused: \(refusal.message)", exitCode: 65) }
+        if let refusal { throw NodeError("--force-new-cluster is refused: \(refusal.message)", exitCode: 65) }
         return members.filter(running.contains)
     }
 }

@@ -76,12 +76,12 @@ actor Formation {
             token: configuration.adminToken, authority: configuration.adminAuthority)
         logger.info("this empty node asks a cluster to add it", metadata: ["join": "\(url)"])
         while first == nil {
-            do throws(SetupError) {
+            do throws(NodeError) {
                 try await joining.ask()
                 said[url] = nil
             } catch {
                 guard error.exitCode != 77 else { throw error }
-                tell(url, error.description)
+                logLine(url, error.description)
             }
             for _ in 0..<Self.joinPauses where first == nil { try await pause(phase) }
         }
@@ -101,21 +101,21 @@ actor Formation {
 
     /// Stores the cluster's first entry, which a member has sent. It is durable when this returns.
     func accept(_ entry: LogEntry) throws {
-        guard !isStopped else { throw SetupError("this node is stopping") }
+        guard !isStopped else { throw NodeError("this node is stopping") }
         if let first {
-            guard first.header.chain == entry.header.chain else { throw SetupError("this node has the first entry of another cluster") }
+            guard first.header.chain == entry.header.chain else { throw NodeError("this node has the first entry of another cluster") }
             return
         }
         guard entry.header.kind == .segment, case .bytes(let payload) = entry.payload else {
-            throw SetupError("a log cannot begin with this entry")
+            throw NodeError("a log cannot begin with this entry")
         }
         let state: LogState
         do { state = try LogState(beginningWith: entry.header, payload: payload.span.bytes) } catch {
-            tell("the first entry", "the cluster's first entry cannot be used: \(error)")
+            logLine("the first entry", "the cluster's first entry cannot be used: \(error)")
             throw error
         }
         // The entry may be older than the cluster's present secret. If the secret file is wrong, an alert reports it once the log is copied.
-        configuration.tellIgnoredRetention(state.settings, logger)
+        configuration.logIgnoredRetention(state.settings, logger)
         do { try Bootstrap.store(entry, in: log) } catch let error as LogError {
             // After a disk error, the log accepts no more writes.
             NodeFailure().end("the cluster's first entry cannot be stored: \(error)")
@@ -135,27 +135,27 @@ actor Formation {
         do {
             let hello = try await peers.probe(other.address, expecting: nil)
             guard hello.name == other.name else {
-                tell(other.name, "the node at \(other.address) is '\(hello.name)', but --initial-cluster says '\(other.name)'")
+                logLine(other.name, "the node at \(other.address) is '\(hello.name)', but --initial-cluster says '\(other.name)'")
                 return nil
             }
             guard hello.clusterID == nil else {
-                tell(other.name, "'\(other.name)' belongs to a cluster already")
+                logLine(other.name, "'\(other.name)' belongs to a cluster already")
                 return nil
             }
             guard hello.initialCluster == configuration.initialCluster.map(String.init(describing:)) else {
-                tell(other.name, "'\(other.name)' has another --initial-cluster: \(hello.initialCluster)")
+                logLine(other.name, "'\(other.name)' has another --initial-cluster: \(hello.initialCluster)")
                 return nil
             }
             said[other.name] = nil
             return hello
         } catch {
             let isOnItsWay = (error as? PeerError)?.code == .wait
-            tell(other.name, "'\(other.name)' at \(other.address): \(error)", isOnItsWay ? .info : .warning)
+            logLine(other.name, "'\(other.name)' at \(other.address): \(error)", isOnItsWay ? .info : .warning)
             return nil
         }
     }
 
-    private func tell(_ subject: String, _ text: String, _ level: Logger.Level = .warning) {
+    private func logLine(_ subject: String, _ text: String, _ level: Logger.Level = .warning) {
         let now = ContinuousClock.now
         if let last = said[subject], last.text == text, now - last.at < Self.reminderInterval { return }
         said[subject] = (text, now)

@@ -15,14 +15,14 @@ struct Joining: Sendable {
     /// Asks once. This also succeeds if the node is a member already.
     ///
     /// - Throws: the reason for a refusal. The exit code is 77 if it does not help to ask again.
-    func ask() async throws(SetupError) {
+    func ask() async throws(NodeError) {
         do throws(ClusterError) {
             _ = try await AdminClient.with(
                 [url], token: token?.withBytes { String(decoding: $0, as: UTF8.self) }, authority: authority, tool: "kingbus-node",
                 option: "--join"
             ) { client async throws(ClusterError) in try await client.post("/v1/members", addition) }
         } catch {
-            throw SetupError("this node cannot join the cluster: \(error)", exitCode: error.code == .notPermitted ? 77 : 1)
+            throw NodeError("this node cannot join the cluster: \(error)", exitCode: error.code == .notPermitted ? 77 : 1)
         }
     }
 }

@@ -27,7 +27,7 @@ struct NodeStart {
     ///
     /// - Parameter phase: set to the reason why the node cannot serve yet.
     /// - Returns: nil if the process received SIGTERM or SIGINT while it waited for the others.
-    /// - Throws: ``SetupError`` if the directory, the secret file or the peer port cannot be used.
+    /// - Throws: ``NodeError`` if the directory, the secret file or the peer port cannot be used.
     static func prepare(_ configuration: NodeConfiguration, _ phase: Reloadable<StartPhase>, _ logger: Logger) async throws -> NodeStart? {
         var configuration = configuration
         let opening = LogOpening(configuration: configuration, phase: phase, logger: logger)
@@ -35,7 +35,7 @@ struct NodeStart {
         guard log.recovered.identity.name == configuration.name else {
             let name = log.recovered.identity.name
             let way = log.recovered.state == nil ? "remove it, since it holds no events yet" : "start with --name \(name)"
-            throw SetupError("the data directory \(log.directory) belongs to the node '\(name)', not '\(configuration.name)'; \(way)")
+            throw NodeError("the data directory \(log.directory) belongs to the node '\(name)', not '\(configuration.name)'; \(way)")
         }
         if configuration.forcesNewCluster, try await ForcedCluster(configuration: configuration, logger: logger).carryOut(on: log) {
             guard let again = try await opening.open() else { return nil }
@@ -62,12 +62,12 @@ struct NodeStart {
             if let join = configuration.join {
                 logger.info("--join \(join) is ignored: the data directory belongs to a cluster already")
             }
-            configuration.tellIgnoredRetention(state.settings, logger)
-            configuration.tellIgnoredUser(state.settings, sealer, logger)
+            configuration.logIgnoredRetention(state.settings, logger)
+            configuration.logIgnoredUser(state.settings, sealer, logger)
             do {
                 try await peers.checkIn(with: state.membership.members.filter { memberID($0) != memberID(recovered.identity) })
             } catch let error as PeerError {
-                throw SetupError(error.message, exitCode: 65)
+                throw NodeError(error.message, exitCode: 65)
             }
             return NodeStart(
                 configuration: configuration, log: log, sealer: sealer, peers: peers, core: core, state: state,
@@ -81,7 +81,7 @@ struct NodeStart {
         handlers.found = { try await formation.accept($0) }
         peers.setHandlers(handlers)
         if !isAlone { try await peers.open() }
-        guard let state = try await untilToldToStop({ try await formation.run(phase) }) else {
+        guard let state = try await untilStopSignal({ try await formation.run(phase) }) else {
             await formation.stop()
             await peers.close()
             log.stop()

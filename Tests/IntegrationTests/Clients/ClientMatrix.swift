@@ -121,7 +121,7 @@ struct ClientMatrix {
         await withTaskGroup(of: Void.self) { group in
             for case let replica as ReplicaClient in clients {
                 // If a replica cannot do this, its next cell shows the reason.
-                group.addTask { [home] in try? await replica.goBack(to: home) }
+                group.addTask { [home] in try? await replica.failBack(to: home) }
             }
         }
     }

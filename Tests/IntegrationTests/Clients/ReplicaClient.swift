@@ -77,7 +77,7 @@ struct ReplicaClient: MatrixClient {
     }
 
     /// Lets the replica read from `node` again if it has changed to another one.
-    func goBack(to node: NamespaceNode) async throws {
+    func failBack(to node: NamespaceNode) async throws {
         guard takesOtherNodes else { return }
         try await server.execute(
             """

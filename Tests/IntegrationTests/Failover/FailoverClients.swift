@@ -17,7 +17,7 @@ final class FailoverClients: Sendable {
     /// The pause between two requests for the name of the primary. It adds to each measured time, but a shorter one needs more processor time.
     private static let pause = Duration.milliseconds(isLongRun ? 50 : 200)
     /// A client waits this long for the answer of a primary that is cut off. Then it writes to the server that is the primary now.
-    private static let patience = Duration.seconds(1)
+    private static let timeout = Duration.seconds(1)
     /// A client of a load balancer notices that its server is lost only when the balancer closes the connection.
     private static let patienceWithBalancer = Duration.seconds(60)
 
@@ -95,7 +95,7 @@ final class FailoverClients: Sendable {
         let insert = "INSERT INTO safe.t VALUES (\(number), 0)"
         guard let balancer else {
             guard let server else { return nil }
-            _ = try await servers[server].query(insert, as: "app", within: Self.patience)
+            _ = try await servers[server].query(insert, as: "app", within: Self.timeout)
             return server
         }
         let rows = try await MySQLServer.run("SELECT @@port; \(insert)", as: "app", at: balancer, within: Self.patienceWithBalancer)

@@ -59,7 +59,7 @@ struct FieldUser {
         attempts = [:]
         lastAction = .now
         let end = ContinuousClock.now + Self.maxWait
-        var period: (judge: FieldJudge, began: ContinuousClock.Instant)?
+        var period: (check: FieldJudge, began: ContinuousClock.Instant)?
         var objection: Violation?
         defer { clients.pause(false) }
         while true {
@@ -68,12 +68,12 @@ struct FieldUser {
                 // The status was read after the judge's last look. So it was healthy before and after that.
                 if period != nil, objection == nil { return site.note("the judge agrees") }
                 if let objection, let period, period.began + Self.maxFalseHealth < .now || end < .now {
-                    throw await period.judge.loss() ?? objection
+                    throw await period.check.loss() ?? objection
                 }
                 if settled < .now {
                     clients.pause(true)
                     if period == nil { period = (FieldJudge(site, clients), .now) }
-                    objection = await period?.judge.objection()
+                    objection = await period?.check.objection()
                     if objection == nil { continue }
                 }
             } else {

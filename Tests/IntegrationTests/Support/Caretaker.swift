@@ -47,10 +47,10 @@ final class Caretaker: Sendable {
         close(ends[0])
     }
 
-    func started(_ pid: pid_t) { tell("started \(pid)\n") }
-    func ended(_ pid: pid_t) { tell("ended \(pid)\n") }
+    func started(_ pid: pid_t) { logLine("started \(pid)\n") }
+    func ended(_ pid: pid_t) { logLine("ended \(pid)\n") }
 
-    private func tell(_ line: String) {
+    private func logLine(_ line: String) {
         writing.withLock { _ in
             var line = line
             line.withUTF8 { _ = write(pipe, $0.baseAddress, $0.count) }

@@ -37,7 +37,7 @@ import Testing
     @Test func `the log says why a request failed inside the node`() {
         let lines = Mutex<[String]>([])
         let logger = Logger(label: "test", factory: { _ in LineKeeper { line in lines.withLock { $0.append(line) } } })
-        #expect(AdminError.unexpected(SetupError("the disk is gone"), logger) == .internalError)
+        #expect(AdminError.unexpected(NodeError("the disk is gone"), logger) == .internalError)
         #expect(lines.withLock { $0 }.map { $0.contains("the disk is gone") } == [true])
     }
 

@@ -85,7 +85,7 @@ import Testing
         tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(Array(AdminCertificate.foreignCertificate.utf8)).map { .certificate($0) }
         let server = AdminServer(
             listen: HostPort(host: "127.0.0.1", port: 0), tls: tls, backend: AdminFixture(), logger: AdminFixture.logger)
-        let error = await #expect(throws: SetupError.self) { try await server.run() }
+        let error = await #expect(throws: NodeError.self) { try await server.run() }
         #expect(error?.description.hasPrefix("the admin API cannot listen on 127.0.0.1:0: TLS: ") == true)
         #expect(error?.description.hasSuffix("; check --admin-tls-cert and --admin-tls-key") == true)
     }
@@ -93,7 +93,7 @@ import Testing
     @Test func `the error for an address that is in use names the option that changes it`() async throws {
         try await AdminFixture().server().whileRunning { bound in
             #expect(bound.port != 0)
-            let error = await #expect(throws: SetupError.self) { try await AdminFixture().server(listen: bound).run() }
+            let error = await #expect(throws: NodeError.self) { try await AdminFixture().server(listen: bound).run() }
             #expect(
                 error?.description
                     == "the admin API cannot listen on \(bound): the address is in use; stop the program that uses it, or choose another address with --admin-listen"
@@ -103,10 +103,10 @@ import Testing
 
     @Test func `the errors for an address of another machine and for an unknown name differ`() async throws {
         let elsewhere = HostPort(host: "192.0.2.1", port: 0)
-        let foreign = await #expect(throws: SetupError.self) { try await AdminFixture().server(listen: elsewhere).run() }
+        let foreign = await #expect(throws: NodeError.self) { try await AdminFixture().server(listen: elsewhere).run() }
         #expect(foreign?.description.contains("192.0.2.1:0: this machine does not have the address") == true)
         let nowhere = HostPort(host: "no-such-host.invalid", port: 0)
-        let unknown = await #expect(throws: SetupError.self) { try await AdminFixture().server(listen: nowhere).run() }
+        let unknown = await #expect(throws: NodeError.self) { try await AdminFixture().server(listen: nowhere).run() }
         #expect(unknown?.description.contains("no-such-host.invalid:0: the host name has no address") == true)
     }
 }

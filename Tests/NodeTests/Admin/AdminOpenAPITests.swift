@@ -125,7 +125,7 @@ import Testing
     private func pattern(of type: any Decodable.Type) throws -> Regex<AnyRegexOutput> {
         var schemas = OpenAPISchemas()
         guard case .object(let schema) = schemas.schema(of: type), case .string(let pattern)? = schema["pattern"] else {
-            throw SetupError("\(type) has no pattern")
+            throw NodeError("\(type) has no pattern")
         }
         return try Regex(pattern)
     }

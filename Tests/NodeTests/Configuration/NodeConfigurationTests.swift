@@ -10,7 +10,7 @@ import Testing
 
 @Suite struct NodeConfigurationTests {
     private func configuration(_ arguments: [String]) throws -> NodeConfiguration {
-        guard let command = try KingbusNode.parseAsRoot(arguments) as? KingbusNode else { throw SetupError("no node") }
+        guard let command = try KingbusNode.parseAsRoot(arguments) as? KingbusNode else { throw NodeError("no node") }
         return try NodeConfiguration(command)
     }
 
@@ -57,7 +57,7 @@ import Testing
         ["--join", "http://127.0.0.1:8707", "--initial-cluster", "n1=127.0.0.1:7707", "--name", "n1"],
     ])
     func `a wrong address to join is wrong usage`(arguments: [String]) {
-        let error = #expect(throws: SetupError.self) { try self.configuration(arguments) }
+        let error = #expect(throws: NodeError.self) { try self.configuration(arguments) }
         #expect(error?.exitCode == 64)
         #expect(error?.description.contains("--join") == true)
     }
@@ -67,7 +67,7 @@ import Testing
         ["--peer-listen", "[0:0:0:0:0:0:0:0]:7707"], ["--peer-listen", "kb4:7707", "--peer-advertise", "0.0.0.0:7707"],
     ])
     func `to join a cluster, a node needs an address that others can reach`(arguments: [String]) {
-        let error = #expect(throws: SetupError.self) { try self.configuration(["--join", "https://kb1", "--insecure"] + arguments) }
+        let error = #expect(throws: NodeError.self) { try self.configuration(["--join", "https://kb1", "--insecure"] + arguments) }
         #expect(error?.exitCode == 64)
         #expect(error?.description.contains("with --peer-advertise") == true)
     }
@@ -91,7 +91,7 @@ import Testing
         ["--mysql-listen", "0.0.0.0:3307", "--replica-user", "repl"],
     ])
     func `the error for a wrong value names its option`(arguments: [String]) {
-        let error = #expect(throws: SetupError.self) { try self.configuration(arguments) }
+        let error = #expect(throws: NodeError.self) { try self.configuration(arguments) }
         #expect(error?.exitCode == 64)
         let flag = arguments[0].hasPrefix("--heartbeat") ? "--heartbeat-interval" : arguments[0]
         #expect(error?.description.contains(flag) == true)
@@ -103,7 +103,7 @@ import Testing
     }
 
     @Test(arguments: ["/nowhere", "/tmp", "/dev/null"]) func `the error for a file without a password names the file`(path: String) {
-        let error = #expect(throws: SetupError.self) {
+        let error = #expect(throws: NodeError.self) {
             try self.configuration(["--upstream", "mysql://r@db", "--upstream-password-file", path])
         }
         #expect(error?.description.contains("--upstream-password-file \(path)") == true)
@@ -113,7 +113,7 @@ import Testing
         let lines = Mutex<[String]>([])
         let logger = Logger(label: "test") { _ in LineKeeper { line in lines.withLock { $0.append(line) } } }
         for arguments in [[], ["--segment-size", "1GiB"], ["--segment-size", "1MiB"]] {
-            try configuration(arguments).tellIgnoredRetention(ClusterSettings(segmentSize: 1 << 30), logger)
+            try configuration(arguments).logIgnoredRetention(ClusterSettings(segmentSize: 1 << 30), logger)
         }
         let line =
             "--segment-size 1048576 is ignored: the cluster's segments have 1073741824 bytes; change it with kingbus-ctl retention set"

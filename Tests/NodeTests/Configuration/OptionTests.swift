@@ -18,7 +18,7 @@ import Testing
 
     @Test(arguments: ["", "MiB", "-1", "1.5GiB", "1 GiB", "99999999999TiB", "18446744073709551616", "x", "1QiB"])
     func `the error for a wrong size names its option`(text: String) {
-        let error = #expect(throws: SetupError.self) { try Quantities.bytes(text, option: "segment-size") }
+        let error = #expect(throws: NodeError.self) { try Quantities.bytes(text, option: "segment-size") }
         #expect(error?.exitCode == 64)
         #expect(error?.description.contains("--segment-size") == true)
     }
@@ -32,14 +32,14 @@ import Testing
     }
 
     @Test(arguments: ["", "5", "-1s", "1.5s", "s", "9999999999999d"]) func `a wrong duration is refused`(text: String) {
-        #expect(throws: SetupError.self) { try Quantities.nanoseconds(text, option: "x") }
+        #expect(throws: NodeError.self) { try Quantities.nanoseconds(text, option: "x") }
     }
 
     @Test func `free space is a share or a size`() throws {
         #expect(try MinimumFree(parsing: "5%").bytes(of: 1000) == 50)
         #expect(try MinimumFree(parsing: "0%").bytes(of: 1000) == 0)
         #expect(try MinimumFree(parsing: "10GiB").bytes(of: 1000) == 10 << 30)
-        for text in ["100%", "%", "-1%", "x", ""] { #expect(throws: SetupError.self) { try MinimumFree(parsing: text) } }
+        for text in ["100%", "%", "-1%", "x", ""] { #expect(throws: NodeError.self) { try MinimumFree(parsing: text) } }
     }
 
     private func withFile(_ text: String, _ body: (String) throws -> Void) throws {
@@ -72,7 +72,7 @@ import Testing
             #expect(sources.value("name") == "n1" && sources.values("upstream").count == 2)
         }
         try withFile("name: [n1, n2]\n") { path in
-            let error = #expect(throws: SetupError.self) { try OptionSources(environment: [:], path: path, known: ["name"]) }
+            let error = #expect(throws: NodeError.self) { try OptionSources(environment: [:], path: path, known: ["name"]) }
             #expect(error?.exitCode == 64 && error?.description.hasPrefix("name in ") == true)
         }
     }
@@ -80,7 +80,7 @@ import Testing
     @Test(arguments: ["nmae: n1\n", "- a\n- b\n", "name: {a: b}\n", "name: [\n", "just words"])
     func `a file with other content is refused`(text: String) throws {
         try withFile(text) { path in
-            let error = #expect(throws: SetupError.self) { try OptionSources(environment: [:], path: path, known: ["name"]) }
+            let error = #expect(throws: NodeError.self) { try OptionSources(environment: [:], path: path, known: ["name"]) }
             #expect(error?.description.contains(path) == true)
         }
     }
@@ -90,12 +90,12 @@ import Testing
             let sources = try OptionSources(environment: [:], path: path, known: ["name"])
             #expect(sources.value("name") == nil)
         }
-        #expect(throws: SetupError.self) { try OptionSources(environment: [:], path: "/nowhere/x.yaml", known: []) }
+        #expect(throws: NodeError.self) { try OptionSources(environment: [:], path: "/nowhere/x.yaml", known: []) }
     }
 
     @Test func `a flag must be true or false`() throws {
         let sources = try OptionSources(environment: ["KINGBUS_INSECURE": "perhaps"], path: nil, known: [])
-        #expect(throws: SetupError.self) { try sources.flag("insecure") }
+        #expect(throws: NodeError.self) { try sources.flag("insecure") }
     }
 }
 

@@ -74,7 +74,7 @@ import Testing
         /// The term in which ingest may begin.
         func ingestTerm() async throws -> UInt64 {
             for await term in terms { if let term { return term } }
-            throw SetupError("no term")
+            throw NodeError("no term")
         }
 
         func propose(_ batch: Batch, term: UInt64, epoch: UInt64 = 1, start: GTIDSet? = nil) async -> Consensus.Outcome {
@@ -270,7 +270,7 @@ import Testing
             _ = await member.propose(batch(file.transaction(1)), term: term)
             let consensus = member.consensus
             let refused = try await consensus.loop.submit {
-                do { try consensus.changeUpstream({ _, _ in throw SetupError("not this one") }, completion: { _ in }) } catch {
+                do { try consensus.changeUpstream({ _, _ in throw NodeError("not this one") }, completion: { _ in }) } catch {
                     return true
                 }
                 return false

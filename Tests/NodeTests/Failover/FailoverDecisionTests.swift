@@ -25,7 +25,7 @@ struct FailoverDecisionTests {
         change(&settings)
         var view = FailoverDecision.View(settings: settings.failover, log: set("db1:1-10"), required: set("db1:1-10"))
         for (name, uuid) in uuids {
-            var facts = ServerFacts()
+            var facts = ObservedServer()
             facts.serverUUID = uuid
             facts.executed = view.log
             (facts.isReadOnly, facts.isSuperReadOnly, facts.waitsForACK) = name == "db1" ? (false, false, true) : (true, true, false)
@@ -44,7 +44,7 @@ struct FailoverDecisionTests {
     {
         var view = view
         change(&view)
-        for name in view.facts.keys { view.facts[name]?.judge() }
+        for name in view.facts.keys { view.facts[name]?.checkRequirements() }
         return FailoverDecision(view).next
     }
 
@@ -275,7 +275,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .perform(.receive(from: view.address!), on: "db2"))
         view.facts["db2"]!.channels[0].applierError = "duplicate key"
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
-        view.stepAge = FailoverDecision.candidatePatience
+        view.stepAge = FailoverDecision.candidateTimeout
         #expect(Self.next(view) == .change(.choose("db3")))
         // The other one may have lost its source together with the primary. It gets a new one when it is chosen.
         view.facts["db3"]!.executed = ServerSamples.set("db1:1-9")
@@ -293,7 +293,7 @@ struct FailoverDecisionTests {
         }
         (view.facts["db1"], view.facts["db2"]) = (nil, nil)
         #expect(Self.next(view) == .wait(for: "db2"))
-        #expect(Self.next(view) { $0.stepAge = FailoverDecision.candidatePatience } == .change(.choose("db3")))
+        #expect(Self.next(view) { $0.stepAge = FailoverDecision.candidateTimeout } == .change(.choose("db3")))
         var settings = ServerSamples.settings { $0.failover.isAutomatic = true }
         _ = settings.closePrimary(of: 1, because: .silence, at: 1)
         _ = settings.choosePrimary("db2", of: 2, at: 1)
@@ -406,7 +406,7 @@ struct FailoverDecisionTests {
 
     @Test func `a former primary is fenced, undone, and replicates after its GTIDs are given away`() {
         var settings = ClusterSettings(segmentSize: 0)
-        func view(_ change: (inout ServerFacts) -> Void) -> FailoverDecision.View {
+        func view(_ change: (inout ObservedServer) -> Void) -> FailoverDecision.View {
             var view = Self.view {
                 Self.opened(&$0)
                 if let standing = settings.failover["db1"]?.standing, standing != .member {
@@ -425,7 +425,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view { _ in }) == .change(.standing(.fenced, of: "db1")))
         _ = settings.setStanding(.fenced, of: "db1")
         #expect(Self.next(view { _ in }) == .perform(.fence, on: "db1"))
-        let fence: (inout ServerFacts) -> Void = { ($0.isReadOnly, $0.waitsForACK, $0.isOffline) = (true, false, true) }
+        let fence: (inout ObservedServer) -> Void = { ($0.isReadOnly, $0.waitsForACK, $0.isOffline) = (true, false, true) }
         #expect(Self.next(view(fence)) == .change(.standing(.undoing, of: "db1", reason: "\(Self.set("db1:11"))")))
         _ = settings.setStanding(.undoing, of: "db1")
         #expect(Self.next(view(fence)) == .perform(.undo(Self.set("db1:11")), on: "db1"))
@@ -451,7 +451,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) { ($0.log, $0.required) = (Self.set("db1:1-9"), Self.set("db1:1-9")) } != getBack)
         // A leader has died while the server had another server_id.
         view.facts["db1"]!.channels[0].isReceiving = true
-        view.facts["db1"]!.serverID = ServerFacts.borrowedServerIDs.lowerBound
+        view.facts["db1"]!.serverID = ObservedServer.borrowedServerIDs.lowerBound
         #expect(Self.next(view) == getBack)
         view.facts["db1"]!.executed = view.log
         #expect(Self.next(view) == .change(.standing(.member, of: "db1")))
@@ -472,7 +472,7 @@ struct FailoverDecisionTests {
         (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
         view.facts["db2"]!.channels[0] = ReplicationChannel()
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
-        func isHeld(_ change: (inout ServerFacts) -> Void) -> Bool {
+        func isHeld(_ change: (inout ObservedServer) -> Void) -> Bool {
             var view = view
             change(&view.facts["db1"]!)
             if case .change(.standing(.held, of: "db1", _, _)) = FailoverDecision(view).next { return true }

@@ -29,7 +29,7 @@ import Testing
         var memory = FailoverMemory()
         func answering(_ overview: ServerOverview, second: Int64) -> [String] {
             var view = overview.view
-            let answers = view.facts.mapValues { ServerWatch.Answer(facts: $0, askedAt: Self.start + .seconds(1)) }
+            let answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(1)) }
             memory.complete(&view, with: answers, at: Self.start + .seconds(second))
             return view.facts.keys.sorted()
         }

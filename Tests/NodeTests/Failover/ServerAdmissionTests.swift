@@ -32,7 +32,7 @@ import Testing
     struct Case: Sendable {
         var title: String
         var name = "db3"
-        var change: @Sendable (inout ServerFacts) -> Void
+        var change: @Sendable (inout ObservedServer) -> Void
         var code: String?
     }
 
@@ -64,7 +64,7 @@ import Testing
     func `a server is registered if it could become the primary`(given: Case) throws {
         var facts = ServerSamples.facts(given.name)
         given.change(&facts)
-        facts.judge()
+        facts.checkRequirements()
         let admission = try admission(given.name)
         #expect(
             code { try admission.check(facts, Self.settings(), log: ServerSamples.set("db1:1-10"), serverIDs: ["db1": 1, "db2": 2]) }

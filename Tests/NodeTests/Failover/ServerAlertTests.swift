@@ -25,7 +25,9 @@ import Testing
     private static let automatic: @Sendable (inout ClusterSettings) -> Void = { $0.failover.isAutomatic = true }
 
     /// Lets a server give the same answer for some seconds.
-    private static func last(_ name: String, _ seconds: Int64, _ view: inout FailoverDecision.View, _ change: (inout ServerFacts) -> Void) {
+    private static func last(
+        _ name: String, _ seconds: Int64, _ view: inout FailoverDecision.View, _ change: (inout ObservedServer) -> Void
+    ) {
         change(&view.facts[name]!)
         for second in [0, seconds] {
             view.progress[name, default: .init()].take(

@@ -168,8 +168,8 @@ import Testing
 
     // MARK: - Load balancers
 
-    private func probe(_ facts: ServerFacts?, after change: (inout ClusterSettings) -> Void = { _ in }) -> ServerProbe {
-        ServerProbe(
+    private func probe(_ facts: ObservedServer?, after change: (inout ClusterSettings) -> Void = { _ in }) -> HealthCheck {
+        HealthCheck(
             settings: ServerSamples.settings(change).failover, log: ServerSamples.set("db1:1-10"),
             answer: facts.map { .init(facts: $0, askedAt: .now()) })
     }

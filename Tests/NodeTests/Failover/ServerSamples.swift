@@ -27,8 +27,8 @@ enum ServerSamples {
         return settings
     }
 
-    static func facts(_ name: String) -> ServerFacts {
-        var facts = ServerFacts()
+    static func facts(_ name: String) -> ObservedServer {
+        var facts = ObservedServer()
         facts.version = "9.7.4"
         facts.serverUUID = uuid(name)
         facts.executed = set("db1:1-10")
@@ -63,7 +63,7 @@ enum ServerSamples {
         for name in names { view.facts[name] = facts(name) }
         (view.now, view.isPulling) = (10_000, true)
         seen(&view)
-        for name in view.facts.keys { view.facts[name]?.judge() }
+        for name in view.facts.keys { view.facts[name]?.checkRequirements() }
         var own = ClusterFixture.report("n1", role: .leader)
         var failover = FailoverReport()
         reported(&failover)

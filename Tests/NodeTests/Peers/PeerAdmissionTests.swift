@@ -16,7 +16,7 @@ import Testing
         var incarnation: UInt64 = 2
         var expected: PeerIdentity?
         var version = PeerHello.currentVersion
-        var isVisit = false
+        var isProbe = false
         /// "member", "visitor", "probe", "founding", or a refusal's code.
         var verdict: String
         var message = ""
@@ -52,9 +52,9 @@ import Testing
             what: "a cluster finds this node emptied", hello: cluster, expected: notMine, verdict: "other_member",
             message: "To bring the node back: kingbus-ctl members remove n1, then kingbus-ctl members add n1 n1:7707"),
         Row(what: "a cluster expects nobody here", hello: cluster, verdict: "probe"),
-        Row(what: "a visit", local: cluster, hello: cluster, isVisit: true, verdict: "visitor"),
-        Row(what: "a visit from another cluster", local: cluster, hello: other, isVisit: true, verdict: "other_cluster"),
-        Row(what: "a visit to an empty node", hello: cluster, expected: mine, isVisit: true, verdict: "probe"),
+        Row(what: "a visit", local: cluster, hello: cluster, isProbe: true, verdict: "visitor"),
+        Row(what: "a visit from another cluster", local: cluster, hello: other, isProbe: true, verdict: "other_cluster"),
+        Row(what: "a visit to an empty node", hello: cluster, expected: mine, isProbe: true, verdict: "probe"),
     ]
 
     @Test(arguments: rows) func `a node is judged by what it says`(_ row: Row) {
@@ -66,11 +66,11 @@ import Testing
         }
         let hello = PeerHello(
             version: row.version, clusterID: row.hello, name: row.name, incarnation: row.incarnation, expected: row.expected,
-            initialCluster: "", peer: "\(row.name):7707", mysql: "", admin: "", segmentSize: 1, isVisit: row.isVisit)
-        let verdict = PeerAdmission(local: local, members: [member("n1", 1), member("n2", 2)]).judge(hello)
+            initialCluster: "", peer: "\(row.name):7707", mysql: "", admin: "", segmentSize: 1, isProbe: row.isProbe)
+        let verdict = PeerAdmission(local: local, members: [member("n1", 1), member("n2", 2)]).check(hello)
         switch verdict {
         case .member: #expect(row.verdict == "member")
-        case .visitor: #expect(row.verdict == "visitor")
+        case .prober: #expect(row.verdict == "visitor")
         case .probe: #expect(row.verdict == "probe")
         case .founding: #expect(row.verdict == "founding")
         case .refused(let refusal):
@@ -87,7 +87,7 @@ import Testing
             let hello = PeerHello(
                 clusterID: Self.cluster, name: "n2", incarnation: incarnation, expected: Self.notMine, initialCluster: "", peer: "n2:7707",
                 mysql: "", admin: "", segmentSize: 1)
-            guard case .refused(let error) = PeerAdmission(local: local, members: []).judge(hello) else { return nil }
+            guard case .refused(let error) = PeerAdmission(local: local, members: []).check(hello) else { return nil }
             return error
         }
         #expect(refusal(2)?.code == .olderCopy)
@@ -103,7 +103,7 @@ import Testing
                 let hello = PeerHello(
                     clusterID: cluster, name: "n1", incarnation: .max, expected: expected, initialCluster: "n1=a:1", peer: "a:1",
                     mysql: "a:2", admin: "a:3", segmentSize: 1 << 30, run: PeerRun(id: 1, ballot: 2, lastIndex: 3),
-                    isVisit: expected != nil, supportedLevel: .three)
+                    isProbe: expected != nil, supportedLevel: .three)
                 for refusal in [nil, PeerError(.wait, "not yet")] {
                     let answer = PeerAnswer(refusal: refusal, hello: hello)
                     #expect(try PeerAnswer(decoding: answer.encoded().span.bytes) == answer)

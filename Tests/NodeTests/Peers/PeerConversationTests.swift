@@ -222,7 +222,7 @@ import Testing
     @Test func `a port that is in use is an error that names the flag`() async throws {
         let node = try await PeerNode("n1")
         let port = await node.address.port
-        let error = await #expect(throws: SetupError.self) { _ = try await PeerNode("n2", port: port) }
+        let error = await #expect(throws: NodeError.self) { _ = try await PeerNode("n2", port: port) }
         #expect(error?.description.contains("--peer-listen") == true)
         await node.peers.close()
     }

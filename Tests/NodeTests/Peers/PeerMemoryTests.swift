@@ -38,14 +38,14 @@ import Testing
         let hello = PeerHello(
             clusterID: cluster, name: "n2", incarnation: 2, initialCluster: "", peer: "n2:7707", mysql: "", admin: "", segmentSize: 1,
             run: PeerRun(id: 2, ballot: 5, lastIndex: 100))
-        let verdict = PeerAdmission(local: local, members: [], memory: Self.told).judge(hello)
+        let verdict = PeerAdmission(local: local, members: [], memory: Self.told).check(hello)
         guard case .refused(let error) = verdict else {
             Issue.record("it was let in: \(verdict)")
             return
         }
         #expect(error.code == .olderCopy)
         #expect(error.message.contains("kingbus-ctl members remove n2") && error.message.contains("kingbus-ctl members add n2 n2:7707"))
-        #expect(PeerAdmission(local: local, members: []).judge(hello) == .member)
+        #expect(PeerAdmission(local: local, members: []).check(hello) == .member)
     }
 
     /// A run of n2's process.

@@ -78,7 +78,7 @@ import Testing
             controls = try RecordedFrames.controls(log.catalog)
             append = try RecordedFrames.append(log.catalog, payloads: [10, 0, 3000, 200])
             var handlers = Peers.Handlers()
-            handlers.message = { [weak self] message in self?.judge(message) }
+            handlers.message = { [weak self] message in self?.check(message) }
             handlers.request = { _, body in body }
             handlers.found = { [weak self] entry in
                 if entry.header.payloadChecksum != entry.payload.checksum { self?.lies.withLock { $0 += 1 } }
@@ -93,7 +93,7 @@ import Testing
             group.shutdownGracefully { _ in }
         }
 
-        private func judge(_ incoming: IncomingMessage) {
+        private func check(_ incoming: IncomingMessage) {
             delivered.withLock { $0 += 1 }
             var isTrue = incoming.message.from == RecordedFrames.other && incoming.message.to == RecordedFrames.me
             if case .append(let append) = incoming.message.body {

@@ -146,7 +146,7 @@ import Testing
 
     @Test func `a file without certificates is named`() throws {
         let command = try #require(try KingbusNode.parseAsRoot(["--mysql-tls-ca", "/dev/null"]) as? KingbusNode)
-        let error = #expect(throws: SetupError.self) { try NodeConfiguration(command).mysqlContext() }
+        let error = #expect(throws: NodeError.self) { try NodeConfiguration(command).mysqlContext() }
         #expect(error?.description.hasPrefix("--mysql-tls-ca /dev/null ") == true)
     }
 }

@@ -45,7 +45,7 @@ import Testing
         #expect(try HandshakeV10(decoding: greeting.bytes.span.bytes).serverVersion == "8.4.0-kingbus")
         #expect(service.registry.openCount == 1)
         // From now on, only the deadline for the login applies.
-        early.embeddedEventLoop.advanceTime(by: EarlyClient.patience)
+        early.embeddedEventLoop.advanceTime(by: EarlyClient.timeout)
         #expect(early.isActive)
         early.embeddedEventLoop.advanceTime(by: ReplicaConnection.loginTimeout)
         #expect(!early.isActive && service.registry.openCount == 0)
@@ -54,7 +54,7 @@ import Testing
     @Test func `a client that has waited for long gets an error that health checks do not take for life`() throws {
         let port = MySQLPort(phase: phase)
         let patient = try client(of: port)
-        patient.embeddedEventLoop.advanceTime(by: EarlyClient.patience - .milliseconds(1))
+        patient.embeddedEventLoop.advanceTime(by: EarlyClient.timeout - .milliseconds(1))
         #expect(try received(patient).isEmpty && patient.isActive)
         patient.embeddedEventLoop.advanceTime(by: .milliseconds(1))
         // `mysqladmin ping` succeeds at any error below 2000.
@@ -97,7 +97,7 @@ import Testing
         #expect(try await early > 0)
         #expect(try await NIOThreadPool.singleton.runIfActive { try Self.connectionID(url) } > 0)
 
-        let second = await #expect(throws: SetupError.self) {
+        let second = await #expect(throws: NodeError.self) {
             try await MySQLPort.open(
                 on: HostPort(host: "127.0.0.1", port: number), group: MultiThreadedEventLoopGroup.singleton, phase: phase)
         }

@@ -285,7 +285,7 @@ import Testing
         _ = client.ask(RecordedSessions.announcement)
         let first = try #require(client.ask(RecordedSessions.dump(file: "b.000001", position: 100_000)))
         #expect(first.map { $0.bytes[5] } == [4, 15])
-        client.channel.embeddedEventLoop.advanceTime(by: ReplicaDump.startPatience)
+        client.channel.embeddedEventLoop.advanceTime(by: ReplicaDump.startTimeout)
         let last = try #require(payloads(of: client.output())?.last).bytes
         #expect(try ErrorPacket(decoding: last.span.bytes).message.hasSuffix("position > file size"))
         #expect(!client.isOpen)

@@ -376,7 +376,7 @@ import Testing
         let stream = try stream("")
         _ = try events(stream)
         var file = SourceFile("b.000003")
-        try fixture.beginAnew(missing: file.transaction(6))
+        try fixture.installSnapshot(missing: file.transaction(6))
         try fixture.append(file.transaction(7))
         let failure = #expect(throws: DumpFailure.self) { try self.events(stream) }
         // This error code would stop a replica for good, although another node may have the missing transaction.

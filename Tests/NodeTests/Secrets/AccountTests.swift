@@ -114,8 +114,8 @@ import Testing
         let configuration = try NodeConfiguration(try #require(try KingbusNode.parseAsRoot(arguments) as? KingbusNode))
         let lines = Mutex<[String]>([])
         let logger = Logger(label: "test", factory: { _ in LineKeeper { line in lines.withLock { $0.append(line) } } })
-        configuration.tellIgnoredUser(try settings(), sealer, logger)
-        configuration.tellIgnoredUser(ClusterSettings(segmentSize: 1), sealer, logger)
+        configuration.logIgnoredUser(try settings(), sealer, logger)
+        configuration.logIgnoredUser(ClusterSettings(segmentSize: 1), sealer, logger)
         let logged = lines.withLock { $0 }
         #expect(logged.count == (command == nil ? 0 : 1))
         if let command { #expect(logged.first?.hasSuffix(command) == true && logged.first?.contains("is ignored") == true) }

@@ -15,7 +15,7 @@ import Testing
 
     /// Why a reload is refused on day 100.
     private func refusal(_ next: CertificateDates, inUse: [CertificateDates] = []) -> String? {
-        do throws(SetupError) { try CertificateDates.check([next], inUse: inUse, at: 100 * Self.day) } catch { return error.description }
+        do throws(NodeError) { try CertificateDates.check([next], inUse: inUse, at: 100 * Self.day) } catch { return error.description }
         return nil
     }
 
@@ -52,6 +52,6 @@ import Testing
         #expect(found.map(\.option) == ["peer-tls-cert", "peer-tls-ca"])
         #expect(found[0].end < found[1].end && found[0].begin > found[1].begin)
         configuration.peerTLS?.authority = folder.appending(path: "missing").path
-        #expect(throws: SetupError.self) { try configuration.certificates() }
+        #expect(throws: NodeError.self) { try configuration.certificates() }
     }
 }

@@ -24,15 +24,15 @@ import Testing
 
     @Test func `sealed bytes cannot be opened with another key or label, or if they are damaged`() throws {
         let sealed = try Sealer(key: key).seal(Array("secret".utf8), label: "user:a")
-        #expect(throws: SetupError.self) { try Sealer(key: [UInt8](repeating: 8, count: Sealer.keyBytes)).open(sealed, label: "user:a") }
-        #expect(throws: SetupError.self) { try Sealer(key: self.key).open(sealed, label: "user:b") }
+        #expect(throws: NodeError.self) { try Sealer(key: [UInt8](repeating: 8, count: Sealer.keyBytes)).open(sealed, label: "user:a") }
+        #expect(throws: NodeError.self) { try Sealer(key: self.key).open(sealed, label: "user:b") }
         for index in sealed.indices {
             var damaged = sealed
             damaged[index] ^= 1
-            #expect(throws: SetupError.self) { try Sealer(key: self.key).open(damaged, label: "user:a") }
+            #expect(throws: NodeError.self) { try Sealer(key: self.key).open(damaged, label: "user:a") }
         }
         for count in 0..<sealed.count {
-            #expect(throws: SetupError.self) { try Sealer(key: self.key).open(Array(sealed.prefix(count)), label: "user:a") }
+            #expect(throws: NodeError.self) { try Sealer(key: self.key).open(Array(sealed.prefix(count)), label: "user:a") }
         }
     }
 
@@ -49,7 +49,7 @@ import Testing
     @Test func `a missing key file is not replaced by a new key`() throws {
         try withFolder { folder in
             let path = folder + "/secret"
-            let error = #expect(throws: SetupError.self) { try Sealer(file: path, makesKey: false) }
+            let error = #expect(throws: NodeError.self) { try Sealer(file: path, makesKey: false) }
             #expect(error?.description.contains("is missing") == true)
             let files = try FileManager.default.contentsOfDirectory(atPath: folder)
             #expect(files == [])
@@ -63,7 +63,7 @@ import Testing
             let keys = try KeyFile.read(path, makesKey: true)
             #expect(try KeyFile.reread(path) == keys)
             try Data("no secret".utf8).write(to: URL(filePath: path))
-            #expect(throws: SetupError.self) { try KeyFile.reread(path) }
+            #expect(throws: NodeError.self) { try KeyFile.reread(path) }
         }
     }
 
@@ -77,16 +77,16 @@ import Testing
             let digits = String(repeating: "0a", count: Sealer.keyBytes)
             for mode in [0o644, 0o640, 0o604, 0o660] {
                 try write(digits, mode: mode)
-                #expect(throws: SetupError.self) { try Sealer(file: path) }
+                #expect(throws: NodeError.self) { try Sealer(file: path) }
             }
             for text in ["", "0a", digits + "0", digits + "0a", String(repeating: "zz", count: Sealer.keyBytes), digits + "\n\n0a"] {
                 try write(text, mode: 0o600)
-                #expect(throws: SetupError.self, "\(text)") { try Sealer(file: path) }
+                #expect(throws: NodeError.self, "\(text)") { try Sealer(file: path) }
             }
             try write(digits + "\n", mode: 0o600)
             #expect(throws: Never.self) { try Sealer(file: path) }
             try write(String(repeating: digits + "\n", count: 100), mode: 0o600)
-            #expect(throws: SetupError.self) { try Sealer(file: path) }
+            #expect(throws: NodeError.self) { try Sealer(file: path) }
         }
     }
 

@@ -59,7 +59,7 @@ import Testing
         both.follow(settings)
         #expect(try Sealer(keys: [new]).open(both.seal([7], label: "a"), label: "a") == [7])
         // A member without the cluster's secret stores nothing that others cannot read.
-        #expect(throws: SetupError.self) { try sealer(old, settings: settings).seal([7], label: "a") }
+        #expect(throws: NodeError.self) { try sealer(old, settings: settings).seal([7], label: "a") }
     }
 
     @Test func `a secret that is removed from the file too early stays in memory until it is no longer needed`() throws {
@@ -72,7 +72,7 @@ import Testing
         sealer.follow(settings)
         #expect(sealer.replaceKeys(with: [new]))
         #expect(!sealer.report.isOutdated)
-        #expect(throws: SetupError.self) { try sealer.open(Sealer(keys: [old]).seal([7], label: "a"), label: "a") }
+        #expect(throws: NodeError.self) { try sealer.open(Sealer(keys: [old]).seal([7], label: "a"), label: "a") }
     }
 
     @Test func `if the secret is lost, a new one takes its place, and the report names the passwords to set again`() throws {

@@ -81,7 +81,7 @@ import Testing
     @Test func `the option is refused while a majority can be reached, and changes nothing`() async throws {
         let other = try await PeerNode("n2", incarnation: 2)
         try write([await other.member(), RepairFixture.member("n3", 3, "127.0.0.1:1")])
-        let error = await #expect(throws: SetupError.self) { try await self.carryOut() }
+        let error = await #expect(throws: NodeError.self) { try await self.carryOut() }
         #expect(error?.exitCode == 64 && error?.description.contains("because n2 can be reached") == true)
         #expect(error?.description.contains("kingbus-ctl recover --force-new-cluster \(directory)") == true)
         await other.peers.close()
@@ -96,7 +96,7 @@ import Testing
         var former = await other.member()
         former.incarnation = 2
         try write([former] + (3...5).map { RepairFixture.member("n\($0)", UInt64($0), "127.0.0.1:1") })
-        let error = await #expect(throws: SetupError.self) { try await self.carryOut() }
+        let error = await #expect(throws: NodeError.self) { try await self.carryOut() }
         #expect(error?.exitCode == 65 && error?.description.contains("n2 has left the cluster of n1") == true)
         await other.peers.close()
         let again = try open()
@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test func `an empty data directory is refused, so that the option is not carried out after the node has joined a cluster`() async {
-        let error = await #expect(throws: SetupError.self) { try await self.carryOut() }
+        let error = await #expect(throws: NodeError.self) { try await self.carryOut() }
         #expect(error?.exitCode == 64 && error?.description.contains("has no log") == true)
     }
 

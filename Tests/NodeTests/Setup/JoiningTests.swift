@@ -23,7 +23,7 @@ import Testing
             try await joining("http://\(bound)", token: "full-secret").ask()
             #expect(fixture.changed == ["add n4 kb4:7707"])
             for token in [nil, "wrong", "read-secret"] {
-                let error = await #expect(throws: SetupError.self) { try await self.joining("http://\(bound)", token: token).ask() }
+                let error = await #expect(throws: NodeError.self) { try await self.joining("http://\(bound)", token: token).ask() }
                 #expect(error?.exitCode == 77)
             }
             #expect(fixture.changed.count == 1)
@@ -36,7 +36,7 @@ import Testing
             throw AdminError(.conflict, code: "name_taken", message: "'n4' is a member already", hint: "Remove it first.")
         }
         try await fixture.server().whileRunning { bound in
-            let error = await #expect(throws: SetupError.self) { try await self.joining("http://\(bound)").ask() }
+            let error = await #expect(throws: NodeError.self) { try await self.joining("http://\(bound)").ask() }
             #expect(
                 error?.description
                     == "this node cannot join the cluster: http://\(bound): 'n4' is a member already. Remove it first.")
@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test func `a cluster that does not answer is no reason to give up`() async {
-        let error = await #expect(throws: SetupError.self) { try await joining("http://127.0.0.1:1").ask() }
+        let error = await #expect(throws: NodeError.self) { try await joining("http://127.0.0.1:1").ask() }
         #expect(error?.exitCode == 1)
         #expect(error?.description.contains("no node answers: http://127.0.0.1:1") == true)
     }
@@ -62,7 +62,7 @@ import Testing
         try AdminCertificate.certificate.write(toFile: file, atomically: false, encoding: .utf8)
         defer { try? FileManager.default.removeItem(atPath: file) }
         try await server.whileRunning { bound in
-            await #expect(throws: SetupError.self) { try await self.joining("https://localhost:\(bound.port)").ask() }
+            await #expect(throws: NodeError.self) { try await self.joining("https://localhost:\(bound.port)").ask() }
             #expect(fixture.changed.isEmpty)
             try await joining("https://localhost:\(bound.port)", authority: file).ask()
             #expect(fixture.changed == ["add n4 kb4:7707"])

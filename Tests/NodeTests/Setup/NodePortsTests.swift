@@ -14,7 +14,7 @@ import Testing
     /// Starts a node on a MySQL port that is in use.
     ///
     /// - Returns: why it ends.
-    private func start(in directory: String) async throws -> SetupError {
+    private func start(in directory: String) async throws -> NodeError {
         let taken = try await MySQLPort.open(
             on: HostPort(host: "127.0.0.1", port: 0), group: MultiThreadedEventLoopGroup.singleton, phase: Reloadable(.opening))
         let command = try #require(try KingbusNode.parseAsRoot(["--name", "n1", "--data-dir", directory]) as? KingbusNode)
@@ -24,7 +24,7 @@ import Testing
         let result: Result<Void, any Error>
         do { result = .success(try await Node.run(configuration) { [configuration] in configuration }) } catch { result = .failure(error) }
         await taken.close()
-        guard case .failure(let error as SetupError) = result else { throw SetupError("the node did not end as expected: \(result)") }
+        guard case .failure(let error as NodeError) = result else { throw NodeError("the node did not end as expected: \(result)") }
         return error
     }
 

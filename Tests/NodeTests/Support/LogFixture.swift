@@ -94,12 +94,12 @@ final class LogFixture {
     }
 
     /// Replaces the log with one that begins after entries that it never had.
-    func beginAnew(missing events: [SourceEvent]) throws {
+    func installSnapshot(missing events: [SourceEvent]) throws {
         let bytes = events.flatMap(\.bytes)
         let batch = Batch(chunk: .whole, file: events[0].file, position: events[0].position, payload: .bytes(bytes))
         _ = try factory.events(batch, term: 1, commitIndex: factory.state.index)
         let entry = try factory.segment(factory.state, term: 1, commitIndex: factory.state.index)
-        log.submit(LogWrite(beginsAnew: true, entries: [entry]))
+        log.submit(LogWrite(installsSnapshot: true, entries: [entry]))
         _ = try log.step()
         committed.update { snapshot in
             snapshot.state = factory.state

@@ -141,17 +141,17 @@ import Testing
         choice.ended(0, Self.blocked, after: .none, at: at(0))
         choice.ended(2, Self.blocked, after: .none, at: at(0))
         choice.served(1, at: at(0))
-        #expect(choice.complaints(whileServing: 1) == [Self.blocked])
-        #expect(choice.toLookAt(before: 1, at: at(99)) == nil)
-        #expect(choice.toLookAt(before: 1, at: at(100)) == 0)
-        #expect(choice.toLookAt(before: 0, at: at(100)) == nil)
+        #expect(choice.warnings(whileServing: 1) == [Self.blocked])
+        #expect(choice.toProbe(before: 1, at: at(99)) == nil)
+        #expect(choice.toProbe(before: 1, at: at(100)) == 0)
+        #expect(choice.toProbe(before: 0, at: at(100)) == nil)
     }
 
     @Test func `an earlier candidate that follows this cluster is as it should be while a later one serves`() {
         var choice = CandidateChoice(count: 2)
         choice.ended(0, .blocked(.upstreamFollows, "a replicates from this cluster", hint: ""), after: .none, at: at(0))
         choice.served(1, at: at(0))
-        #expect(choice.complaints(whileServing: 1).isEmpty)
+        #expect(choice.warnings(whileServing: 1).isEmpty)
         #expect(choice.failures.map(\.message) == ["a replicates from this cluster"])
     }
 
@@ -160,10 +160,10 @@ import Testing
         var choice = CandidateChoice(count: 2)
         choice.ended(0, behind, after: .none, at: at(0))
         choice.served(1, at: at(0))
-        #expect(choice.complaints(whileServing: 1) == [behind])
+        #expect(choice.warnings(whileServing: 1) == [behind])
         behind.isCatchingUp = true
         choice.ended(0, behind, after: .none, at: at(5000))
-        #expect(choice.complaints(whileServing: 1).isEmpty)
+        #expect(choice.warnings(whileServing: 1).isEmpty)
     }
 
     @Test func `the next leader begins with the candidate that the last one used`() {
@@ -176,19 +176,19 @@ import Testing
         var choice = CandidateChoice(count: 2)
         choice.ended(0, Self.blocked, after: .none, at: at(0))
         choice.served(1, at: at(0))
-        var looks: [Int64] = []
-        for second: Int64 in 1...200 where choice.toLookAt(before: 1, at: at(second * 1000)) == 0 {
-            looks.append(second)
+        var probes: [Int64] = []
+        for second: Int64 in 1...200 where choice.toProbe(before: 1, at: at(second * 1000)) == 0 {
+            probes.append(second)
             if !isSound { choice.ended(0, Self.blocked, after: .none, at: at(second * 1000)) }
             choice.passedOver(0, isSound: isSound, at: at(second * 1000))
         }
-        #expect(looks == [1, 6, 16, 36, 76, 136, 196])
-        #expect(choice.complaints(whileServing: 1).isEmpty == isSound)
+        #expect(probes == [1, 6, 16, 36, 76, 136, 196])
+        #expect(choice.warnings(whileServing: 1).isEmpty == isSound)
         // Another result may mean that a person is working on the server, so the node looks at it again soon.
         choice.ended(0, Self.away, after: .none, at: at(250_000))
         choice.ended(0, Self.blocked, after: .none, at: at(255_000))
         choice.passedOver(0, isSound: false, at: at(255_000))
-        #expect(choice.toLookAt(before: 1, at: at(260_000)) == 0)
+        #expect(choice.toProbe(before: 1, at: at(260_000)) == 0)
     }
 
     @Test func `a refusal that comes again and again while the server serves stays on show until it has not come for a while`() {
@@ -196,11 +196,11 @@ import Testing
         choice.served(0, at: at(0))
         choice.ended(0, Self.refused, after: .served, at: at(0))
         choice.served(0, at: at(100))
-        #expect(choice.complaints(whileServing: 0).isEmpty)
+        #expect(choice.warnings(whileServing: 0).isEmpty)
         choice.ended(0, Self.refused, after: .served, at: at(200))
         choice.served(0, at: at(400))
-        #expect(choice.complaints(whileServing: 0) == [Self.refused])
+        #expect(choice.warnings(whileServing: 0) == [Self.refused])
         choice.served(0, at: at(200) + CandidateChoice.refusalMemory)
-        #expect(choice.complaints(whileServing: 0).isEmpty)
+        #expect(choice.warnings(whileServing: 0).isEmpty)
     }
 }

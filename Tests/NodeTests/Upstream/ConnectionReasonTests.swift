@@ -44,7 +44,7 @@ import Testing
         try key.write(to: folder.appending(path: "key.pem"), atomically: true, encoding: .utf8)
         let files = NodeConfiguration.TLSFiles(
             certificate: folder.appending(path: "cert.pem").path, key: folder.appending(path: "key.pem").path)
-        let error = #expect(throws: SetupError.self) { try files.serverConfiguration() }
+        let error = #expect(throws: NodeError.self) { try files.serverConfiguration() }
         #expect(error?.description.contains(text) == true, "\(String(describing: error))")
     }
 }

@@ -89,7 +89,7 @@ extension UpstreamTests {
         async throws
     {
         let fixture = try makeLog(empty: [])
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = makeSource(other: [2])
         source.maxConnections = 1
         let port = try await SourcePort(source)

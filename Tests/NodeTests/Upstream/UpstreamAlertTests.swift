@@ -124,7 +124,7 @@ extension UpstreamTests {
         async throws
     {
         let fixture = try LogFixture()
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = ScriptedSource()
         source.executed = "\(SourceFile.source):1-5"
         let port = try await SourcePort(source)

@@ -26,7 +26,7 @@ import Testing
         if end == .refused { source.gtidMode = "OFF" }
         let purpose: UpstreamPreparation.Purpose =
             switch end {
-            case .lookedAt: .look
+            case .lookedAt: .probe
             case .compared: .compare(SourceFile.gtid(3), executed: SourceFile.set("1-3"))
             default: .dump
             }
@@ -43,7 +43,7 @@ import Testing
         connection.onDumpRequest = { _ in hasDump = !connection.endpoint.isEmpty }
         connection.onBytes = { _ = connection.assembledBytes }
         connection.onEnd = { _ in reports += connection.endpoint.isEmpty ? 0 : 1 }
-        connection.onLook = { reports += connection.endpoint.isEmpty ? 0 : 1 }
+        connection.onProbe = { reports += connection.endpoint.isEmpty ? 0 : 1 }
         connection.onCompare = { reports += $0 == nil || connection.endpoint.isEmpty ? 0 : 1 }
 
         let channel = EmbeddedChannel()

@@ -76,7 +76,7 @@ import Testing
                 }
             }
         } catch { return error }
-        let expected = expected ?? (preparation.purpose == .look ? 5 : 9)
+        let expected = expected ?? (preparation.purpose == .probe ? 5 : 9)
         #expect(questions == expected)
         return nil
     }
@@ -279,7 +279,7 @@ import Testing
     }
 
     @Test func `a look asks nothing that another connection would notice, and learns what the server is like`() {
-        var preparation = UpstreamPreparation(ours(), for: .look)
+        var preparation = UpstreamPreparation(ours(), for: .probe)
         #expect(run(&preparation, facts: facts()) == nil)
         #expect(preparation.facts.variables["binlog_row_image"] == "MINIMAL")
         #expect(preparation.facts.variables["sql_mode"] == "")

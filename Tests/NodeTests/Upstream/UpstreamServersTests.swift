@@ -46,7 +46,7 @@ extension UpstreamTests {
         async throws
     {
         let fixture = try LogFixture()
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = ScriptedSource()
         source.executed = "\(Self.uuid):1-5"
         let first = try await SourcePort(source)
@@ -56,15 +56,15 @@ extension UpstreamTests {
         upstream.settingsChanged(settings(first, second))
         upstream.ingestTermChanged(1)
 
-        try await wait { !upstream.status.complaints.isEmpty }
+        try await wait { !upstream.status.warnings.isEmpty }
         let status = upstream.status
-        #expect(status.complaints.map(\.code) == ["candidate_ahead"])
-        #expect(status.complaints.first?.message.contains("\(second.url) has transactions") == true)
-        #expect(status.complaints.first?.message.contains(written) == true)
+        #expect(status.warnings.map(\.code) == ["candidate_ahead"])
+        #expect(status.warnings.first?.message.contains("\(second.url) has transactions") == true)
+        #expect(status.warnings.first?.message.contains(written) == true)
         #expect(isPulled(first, by: upstream))
 
         first.change { $0.executed += ",\(written)" }
-        try await wait { upstream.status.complaints.isEmpty }
+        try await wait { upstream.status.warnings.isEmpty }
         try await stop(upstream, first, second)
     }
 
@@ -86,7 +86,7 @@ extension UpstreamTests {
     @Test(.timeLimit(.minutes(5)), arguments: [0, 1])
     func `a candidate whose commits wait while another one is used is reported`(waiting: Int) async throws {
         let fixture = try LogFixture()
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = ScriptedSource()
         let used = try await SourcePort(source)
         source.serverUUID = Self.otherUUID
@@ -97,10 +97,10 @@ extension UpstreamTests {
         settings.candidate = 1 - waiting
         upstream.settingsChanged(settings)
         upstream.ingestTermChanged(1)
-        try await wait { upstream.status.complaints.map(\.code) == ["candidate_waits"] }
-        #expect(upstream.status.complaints.first?.hint.contains("upstream set \(other.url)") == true && isPulled(used, by: upstream))
+        try await wait { upstream.status.warnings.map(\.code) == ["candidate_waits"] }
+        #expect(upstream.status.warnings.first?.hint.contains("upstream set \(other.url)") == true && isPulled(used, by: upstream))
         other.change { $0.waitingCommits = 0 }
-        try await wait { upstream.status.complaints.isEmpty }
+        try await wait { upstream.status.warnings.isEmpty }
         try await stop(upstream, used, other)
     }
 
@@ -171,7 +171,7 @@ extension UpstreamTests {
         var settings = settings(first, second)
         settings.setFacts(UpstreamVariables([.init(name: "server_uuid", value: Self.otherUUID)]), epoch: 1)
         settings.candidate = 1
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         upstream.settingsChanged(settings)
         upstream.ingestTermChanged(1)
         if replicates {
@@ -185,7 +185,7 @@ extension UpstreamTests {
             // The first look finds that the server could be used. Later looks check whether it has transactions that do not arrive.
             try await wait { first.connectionCount > 3 }
             #expect(isPulled(second, by: upstream) && upstream.status.connections == 1)
-            #expect(upstream.status.complaints.isEmpty)
+            #expect(upstream.status.warnings.isEmpty)
         }
         try await stop(upstream, first, second)
     }
@@ -208,7 +208,7 @@ extension UpstreamTests {
         var settings = settings(first, second)
         settings.setFacts(UpstreamVariables([.init(name: "server_uuid", value: Self.otherUUID)]), epoch: 1)
         settings.candidate = 1
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         upstream.settingsChanged(settings)
         upstream.ingestTermChanged(1)
         try await wait { isPulled(second, by: upstream) }
@@ -231,7 +231,7 @@ extension UpstreamTests {
         // As release 0.1.0 stored it: nothing says from which server it comes.
         try fixture.append([file.format()])
         for number: UInt64 in 1...3 { try fixture.append(file.transaction(number)) }
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = ScriptedSource()
         source.gtidMode = "OFF"
         let first = try await SourcePort(source)
@@ -264,7 +264,7 @@ extension UpstreamTests {
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
         for number: UInt64 in 1...3 { try fixture.append(file.transaction(number)) }
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = ScriptedSource()
         source.serverUUID = Self.otherUUID
         source.executed = "\(Self.uuid):1-3"
@@ -296,7 +296,7 @@ extension UpstreamTests {
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
         for number: UInt64 in 1...3 { try fixture.append(file.transaction(number)) }
-        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), lookInterval: .milliseconds(10))
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
         var source = ScriptedSource()
         // Without transactions of its own nothing is compared.
         source.serverUUID = Self.otherUUID

@@ -49,9 +49,9 @@ import Testing
 
     /// An upstream whose consensus does not run: the test says which term it may pull in.
     ///
-    /// - Parameter lookInterval: between looks at candidates; each is watched after five of them.
+    /// - Parameter probeInterval: between looks at candidates; each is watched after five of them.
     func makeUpstream(
-        _ fixture: LogFixture, _ loop: any EventLoop, lookInterval: TimeAmount = .seconds(5), heartbeat: TimeAmount = .minutes(2),
+        _ fixture: LogFixture, _ loop: any EventLoop, probeInterval: TimeAmount = .seconds(5), heartbeat: TimeAmount = .minutes(2),
         confirm: @escaping Upstream.Confirm = { _, completion in completion(true) }, onLog: @escaping @Sendable (String) -> Void = { _ in }
     ) throws -> Upstream {
         let core = try Raft(
@@ -63,7 +63,8 @@ import Testing
             committed: fixture.committed, logger: logger)
         // On a busy machine, a test may take longer than the usual time after which the node closes a silent connection.
         let options = Upstream.Options(
-            spoolDirectory: fixture.log.spoolDirectory, heartbeat: heartbeat, lookInterval: lookInterval, watchInterval: lookInterval * 5,
+            spoolDirectory: fixture.log.spoolDirectory, heartbeat: heartbeat, probeInterval: probeInterval,
+            watchInterval: probeInterval * 5,
             standbyInterval: .milliseconds(5))
         return Upstream(
             consensus: consensus, sealer: try Sealer(file: fixture.directory + "/secret"), options: options, confirm: confirm,
@@ -228,8 +229,8 @@ import Testing
 
     @Test func `a source that looks for where its dump begins is waited for as long as MySQL's replicas wait`() {
         let silence = TimeAmount.seconds(15)
-        #expect(UpstreamConnection.patience(silence: silence, isSearching: true) == .seconds(60))
-        #expect(UpstreamConnection.patience(silence: silence, isSearching: false) == silence)
-        #expect(UpstreamConnection.patience(silence: .seconds(90), isSearching: true) == .seconds(90))
+        #expect(UpstreamConnection.timeout(silence: silence, isSearching: true) == .seconds(60))
+        #expect(UpstreamConnection.timeout(silence: silence, isSearching: false) == silence)
+        #expect(UpstreamConnection.timeout(silence: .seconds(90), isSearching: true) == .seconds(90))
     }
 }

@@ -259,7 +259,7 @@ final class Cluster {
             nodes[id]!.memory.removeLast(nodes[id]!.memory.count - kept)
         }
         var beginning: (previous: LogPosition, configuration: Configuration?)?
-        if write.beginsAnew {
+        if write.installsSnapshot {
             let previous = nodes[id]!.raft!.log.previous
             beginning = (previous, nodes[id]!.snapshotConfiguration)
             nodes[id]!.previous = previous

@@ -40,7 +40,7 @@ final class FailoverSimulation {
     private var inFlight: (version: UInt64, term: Int)?
 
     /// What the nodes know about the servers.
-    private var answers: [String: ServerWatch.Answer] = [:]
+    private var answers: [String: ServerMonitor.Answer] = [:]
     private var progress: [String: ServerProgress] = [:]
     private var lastSign: [String: UInt64] = [:]
 
@@ -58,7 +58,7 @@ final class FailoverSimulation {
 
     private static let silence: UInt64 = 3_000_000
     private static let duration: UInt64 = 60_000_000
-    private static let patience: UInt64 = 120_000_000
+    private static let livenessTimeout: UInt64 = 120_000_000
 
     init(seed: UInt64, sabotage: FailoverSabotage? = nil) {
         self.sabotage = sabotage
@@ -92,7 +92,7 @@ final class FailoverSimulation {
             action(self)
             checkReports()
             if isHealed, reportedAtEnd > 0, unfinished() == nil { break }
-            if now > Self.duration + Self.patience { fail("liveness: \(unfinished() ?? "no commit is reported")") }
+            if now > Self.duration + Self.livenessTimeout { fail("liveness: \(unfinished() ?? "no commit is reported")") }
         }
         return violation
     }
@@ -214,7 +214,7 @@ final class FailoverSimulation {
         guard server.answers else { return }
         let (facts, askedAt) = (server.facts, clock)
         later(draw(100...30_000)) { simulation in
-            simulation.answers[server.name] = ServerWatch.Answer(facts: facts, askedAt: askedAt)
+            simulation.answers[server.name] = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
             simulation.progress[server.name, default: ServerProgress()].take(facts, required: simulation.executed, at: simulation.clock)
             simulation.lastSign[server.name] = simulation.now
         }
@@ -242,7 +242,7 @@ final class FailoverSimulation {
         for (name, var facts) in view.facts where sabotage == .ignoresFilters || sabotage == .ignoresWritableReplicas {
             if sabotage == .ignoresFilters { facts.channels[0].filters = [:] }
             if sabotage == .ignoresWritableReplicas, isReplica(name) { facts.isReadOnly = true }
-            if !facts.findings.isEmpty { facts.judge() }
+            if !facts.findings.isEmpty { facts.checkRequirements() }
             view.facts[name] = facts
         }
         return view

@@ -67,8 +67,8 @@ final class SimulatedServer {
 
     var answers: Bool { isRunning && isReachable }
 
-    var facts: ServerFacts {
-        var facts = ServerFacts()
+    var facts: ObservedServer {
+        var facts = ObservedServer()
         facts.serverUUID = "\(uuid)"
         facts.serverID = UInt32(serverID + 1)
         facts.executed = executed
@@ -82,7 +82,7 @@ final class SimulatedServer {
         channel.lagSeconds = isReplicating ? 0 : nil
         if hasFilter { channel.filters = ["replicate_ignore_db": "shop"] }
         facts.channels = [channel]
-        if hasFilter { facts.judge() }
+        if hasFilter { facts.checkRequirements() }
         return facts
     }
 

@@ -53,13 +53,13 @@ extension Node {
     // MARK: - New members
 
     /// A node that refuses the log's first entry reports that within this time.
-    private static let beginningPatience = Duration.seconds(2)
+    private static let firstEntryTimeout = Duration.seconds(2)
 
     /// Waits until a new, empty member has stored the log's first entry. A release that is too old cannot read it.
     ///
     /// - Throws: the member's reason to refuse the entry. It stays a member, and gets the entry again and again.
     private func awaitBeginning(of member: MemberID, _ name: String) async throws(AdminError) {
-        let end = ContinuousClock.now + Self.beginningPatience
+        let end = ContinuousClock.now + Self.firstEntryTimeout
         while !peers.reachable.contains(member), .now < end, !Task.isCancelled {
             if let refusal = peers.refusals.first(where: { $0.name == name && $0.code == PeerError.Code.notFounded.rawValue }) {
                 throw AdminError(
@@ -96,7 +96,7 @@ extension Node {
     private struct Unchanged: Error {}
 
     /// After each election timeout the leader counts again which members follow it. For a moment no member has caught up then.
-    private static let catchUpPatience = Duration.seconds(1)
+    private static let catchUpTimeout = Duration.seconds(1)
 
     /// Changes the membership, and returns once the change is committed.
     ///
@@ -105,7 +105,7 @@ extension Node {
     private func changeMembership(
         _ change: @escaping @Sendable (Membership, Consensus) throws(AdminError) -> Membership?
     ) async throws(AdminError) {
-        let end = ContinuousClock.now + Self.catchUpPatience
+        let end = ContinuousClock.now + Self.catchUpTimeout
         while true {
             do throws(AdminError) { return try await tryToChangeMembership(change) } catch {
                 guard error.code == MemberChange.notCaughtUpCode, .now < end, !Task.isCancelled else { throw error }

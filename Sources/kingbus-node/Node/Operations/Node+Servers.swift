@@ -28,11 +28,11 @@ extension Node {
 
     func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? { probe(name).reasonNotToRead(from: name, maxLag: maxLag) }
 
-    private func probe(_ name: String) -> ServerProbe {
+    private func probe(_ name: String) -> HealthCheck {
         // Take the answer first, so that it does not look older than it is.
         let answer = failover.watch.answers[name]
         let state = committed.snapshot.state
-        return ServerProbe(settings: state.settings.failover, log: state.executed, answer: answer)
+        return HealthCheck(settings: state.settings.failover, log: state.executed, answer: answer)
     }
 
     // MARK: - Changes
@@ -49,7 +49,7 @@ extension Node {
         do throws(ClusterSettings.LevelError) { try trial.checkLevel() } catch {
             throw AdminError(error, clusterView().obstacles(to: error.level))
         }
-        let facts = try await visit(admission)
+        let facts = try await inspect(admission)
         admission.identify(facts)
         try await proposer.change { [admission] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
@@ -65,18 +65,18 @@ extension Node {
     }
 
     /// Visits a server on a thread of its own, because each question blocks.
-    private func visit(_ admission: ServerAdmission) async throws(AdminError) -> ServerFacts? {
+    private func inspect(_ admission: ServerAdmission) async throws(AdminError) -> ObservedServer? {
         let serverIDs = failover.watch.lastAnswers.mapValues(\.facts.serverID)
         var thread: WorkerThread?
-        let result: Result<ServerFacts?, AdminError> = await withCheckedContinuation { continuation in
+        let result: Result<ObservedServer?, AdminError> = await withCheckedContinuation { continuation in
             thread = WorkerThread { [committed] in
-                let result: Result<ServerFacts?, AdminError>
+                let result: Result<ObservedServer?, AdminError>
                 do throws(AdminError) {
-                    let visit = try admission.visit { (facts) throws(AdminError) in
+                    let inspect = try admission.inspect { (facts) throws(AdminError) in
                         let state = committed.snapshot.state
                         try admission.check(facts, state.settings, log: state.executed, serverIDs: serverIDs)
                     }
-                    result = .success(visit)
+                    result = .success(inspect)
                 } catch { result = .failure(error) }
                 continuation.resume(returning: result)
             }

@@ -8,10 +8,10 @@ import NodeServing
 /// The state of the cluster and of this node, for the API.
 extension Node {
     /// A change of leaders takes some milliseconds. A status with no leader would then only cause alarm.
-    private static let electionPatience = Duration.milliseconds(200)
+    private static let electionTimeout = Duration.milliseconds(200)
 
     func statusAnswer() async -> StatusAnswer {
-        let end = ContinuousClock.now + Self.electionPatience
+        let end = ContinuousClock.now + Self.electionTimeout
         while consensus.currentRole.leader == nil, .now < end, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(10)) }
         let snapshot = committed.snapshot
         let state = snapshot.state

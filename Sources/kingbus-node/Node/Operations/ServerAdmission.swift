@@ -9,7 +9,7 @@ import NodeFailover
 /// Decides whether a MySQL server can be registered.
 ///
 ///     let admission = ServerAdmission(addition, to: settings, …)
-///     let facts = try admission.visit { facts throws(AdminError) in try admission.check(facts, settings, log: executed) }
+///     let facts = try admission.inspect { facts throws(AdminError) in try admission.check(facts, settings, log: executed) }
 struct ServerAdmission: Sendable {
     /// The oldest version with all statements and variables that a failover uses.
     static let minVersion = ServerVersion(8, 0, 26)
@@ -94,7 +94,7 @@ struct ServerAdmission: Sendable {
     ///   - log: the transactions that the cluster had after the server answered.
     ///   - serverIDs: the `server_id` of the registered servers, by name.
     /// - Throws: 409 with the reason.
-    func check(_ facts: ServerFacts, _ settings: ClusterSettings, log: GTIDSet, serverIDs: [String: UInt32]) throws(AdminError) {
+    func check(_ facts: ObservedServer, _ settings: ClusterSettings, log: GTIDSet, serverIDs: [String: UInt32]) throws(AdminError) {
         try checkPlace(settings, serverUUID: facts.serverUUID)
         // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
         let becomesCandidate = settings.failover.servers.isEmpty || server.priority > 0 && known?.priority ?? 0 == 0
@@ -169,20 +169,20 @@ struct ServerAdmission: Sendable {
         return options
     }()
 
-    /// Asks the server about itself. If `judge` does not throw an error, the server is also set to be read-only after each restart. This blocks the
+    /// Asks the server about itself. If `validate` does not throw an error, the server is also set to be read-only after each restart. This blocks the
     /// thread.
     ///
     /// - Returns: nil if it is registered with this URL already, and is down. Its password and priority can be changed nevertheless.
-    func visit(_ judge: (ServerFacts) throws(AdminError) -> Void) throws(AdminError) -> ServerFacts? {
+    func inspect(_ validate: (ObservedServer) throws(AdminError) -> Void) throws(AdminError) -> ObservedServer? {
         let connection: MySQLConnection
-        let facts: ServerFacts
+        let facts: ObservedServer
         do throws(ClientError) { connection = try MySQLConnection(to: url, password: password, options: Self.options) } catch {
             if error.code == .unreachable || error.code == .closed, known?.url == server.url { return nil }
             throw AdminError(error)
         }
         try Self.checkVersion(connection.serverVersion)
-        do throws(ClientError) { facts = try ServerFacts(of: connection) } catch { throw AdminError(error) }
-        try judge(facts)
+        do throws(ClientError) { facts = try ObservedServer(of: connection) } catch { throw AdminError(error) }
+        try validate(facts)
         do throws(ClientError) {
             // Without it, clients could write there after a crash, although another server is the primary by then. Saving it again would hide from
             // Kingbus what a former primary's error log has.
@@ -199,8 +199,8 @@ struct ServerAdmission: Sendable {
 
     /// Notes which server has answered.
     ///
-    /// - Parameter facts: from ``visit(_:)``.
-    mutating func identify(_ facts: ServerFacts?) { server.serverUUID = facts?.serverUUID ?? known?.serverUUID ?? "" }
+    /// - Parameter facts: from ``inspect(_:)``.
+    mutating func identify(_ facts: ObservedServer?) { server.serverUUID = facts?.serverUUID ?? known?.serverUUID ?? "" }
 }
 
 extension MySQLURL {

@@ -12,7 +12,7 @@ import Testing
 @testable import NodePeers
 
 /// Clients of the peer port that are not nodes of this cluster.
-@Suite struct PeerStrangerTests {
+@Suite struct ForeignProtocolTests {
     @Test(arguments: ["GET /status HTTP/1.1\r\nHost: n1\r\n\r\n", "POST /members HTTP/1.1\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"])
     func `an HTTP client is told where the admin port is`(_ request: String) throws {
         let channel = try PeerPort().connect()
@@ -100,7 +100,7 @@ import Testing
     }
 
     @Test func `files that are no certificates are an error that names the flag`() throws {
-        let error = #expect(throws: SetupError.self) { _ = try PeerCertificates.tls(certificate: "nonsense") }
+        let error = #expect(throws: NodeError.self) { _ = try PeerCertificates.tls(certificate: "nonsense") }
         #expect(error?.description.contains("--peer-tls-cert") == true)
     }
 }

@@ -2,8 +2,8 @@ import Synchronization
 
 /// Limits the bytes per second of several tasks together.
 ///
-///     try await pace.wait(for: bytes.count)
-package final class Pace: Sendable {
+///     try await rateLimiter.wait(for: bytes.count)
+package final class RateLimiter: Sendable {
     private let bytesPerSecond: Int
     /// The time at which all bytes so far would be complete at this pace.
     private let next = Mutex(ContinuousClock.now)

@@ -1,7 +1,7 @@
 import Common
 
 /// The questions that read a server's state, for every release. They change nothing but the settings of their own session.
-extension ServerFacts {
+extension ObservedServer {
     /// Asks for everything. MariaDB, a node of Kingbus and MySQL without GTIDs are asked only for their variables.
     ///
     /// While a CREATE USER or GRANT waits for its ACK, MySQL looks up no privileges, and these questions wait.
@@ -30,7 +30,7 @@ extension ServerFacts {
         }
         if release >= ServerVersion(8, 0, 22) {
             let switchName = name(of: Requirement.semiSyncSwitch)
-            hasToldWithoutACK = try connection.permitted(Self.forcedShutdowns)?.text(row: 0, column: 0).map { $0 != "0" } ?? false
+            hasReportedWithoutACK = try connection.permitted(Self.forcedShutdowns)?.text(row: 0, column: 0).map { $0 != "0" } ?? false
             hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
         }
         try refresh(over: connection, waits: true)
@@ -51,9 +51,9 @@ extension ServerFacts {
     package mutating func refresh(over connection: MySQLConnection) throws(ClientError) { try refresh(over: connection, waits: false) }
 
     /// Takes what ``refresh(over:)`` does not ask for from a newer answer of the same server.
-    package mutating func adopt(_ newer: ServerFacts) {
+    package mutating func adopt(_ newer: ObservedServer) {
         (variables, grants, binlogFilters) = (newer.variables, newer.grants, newer.binlogFilters)
-        (hasToldWithoutACK, hasSavedSwitch) = (newer.hasToldWithoutACK, newer.hasSavedSwitch)
+        (hasReportedWithoutACK, hasSavedSwitch) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch)
     }
 
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
@@ -66,7 +66,7 @@ extension ServerFacts {
                 guard error.code == .server(Self.timeIsOver) else { throw error }
             }
         }
-        judge()
+        checkRequirements()
     }
 
     // MARK: - Questions that look up no privileges

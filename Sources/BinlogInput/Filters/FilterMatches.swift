@@ -4,7 +4,7 @@ import Synchronization
 /// Which names in a ``RowFilter`` match something in the input. Names that match nothing are reported.
 ///
 /// Several threads report what they find. The result is read at the end.
-package final class FilterSightings: Sendable {
+package final class FilterMatches: Sendable {
     /// The number of names of tables and of columns that are kept, to list them or to compare them with a misspelt name.
     private static let maxNames = 1000
     private static let maxListed = 20

@@ -15,16 +15,16 @@ struct ServerTarget: Sendable {
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.
-package final class ServerWatch: Sendable {
+package final class ServerMonitor: Sendable {
     package struct Answer: Sendable {
-        package var facts: ServerFacts
+        package var facts: ObservedServer
         /// When the question was sent.
         var askedAt: NIODeadline
         package var progress = ServerProgress()
     }
 
     private struct State {
-        var watchers: [String: ServerWatcher] = [:]
+        var watchers: [String: ServerPoller] = [:]
         var isHurried = false
         var isStopped = false
         var onChange: @Sendable () -> Void = {}
@@ -40,7 +40,7 @@ package final class ServerWatch: Sendable {
         self.required = required
     }
 
-    private var watchers: [String: ServerWatcher] { state.withLock { $0.watchers } }
+    private var watchers: [String: ServerPoller] { state.withLock { $0.watchers } }
 
     /// The last answer of each server that has answered within the last three seconds, by name.
     package var answers: [String: Answer] { watchers.compactMapValues(\.answer) }
@@ -66,14 +66,14 @@ package final class ServerWatch: Sendable {
     }
 
     func setServers(_ servers: [ServerTarget]) {
-        let old = state.withLock { state -> [ServerWatcher] in
+        let old = state.withLock { state -> [ServerPoller] in
             guard !state.isStopped else { return [] }
-            var watchers: [String: ServerWatcher] = [:]
+            var watchers: [String: ServerPoller] = [:]
             for server in servers {
                 if let known = state.watchers[server.name], known.isAt(server) {
                     watchers[server.name] = known
                 } else {
-                    watchers[server.name] = ServerWatcher(of: server, isHurried: state.isHurried, logger: logger, required: required) {
+                    watchers[server.name] = ServerPoller(of: server, isHurried: state.isHurried, logger: logger, required: required) {
                         [weak self] in
                         self?.changed()
                     }
@@ -88,7 +88,7 @@ package final class ServerWatch: Sendable {
 
     /// Asks all servers more often while a change of the primary is under way.
     func hurry(_ isHurried: Bool) {
-        let watchers = state.withLock { state -> [ServerWatcher] in
+        let watchers = state.withLock { state -> [ServerPoller] in
             guard state.isHurried != isHurried else { return [] }
             state.isHurried = isHurried
             return Array(state.watchers.values)
@@ -101,7 +101,7 @@ package final class ServerWatch: Sendable {
 
     /// Returns at once, and ends all questions.
     func stop() {
-        let watchers = state.withLock { state -> [ServerWatcher] in
+        let watchers = state.withLock { state -> [ServerPoller] in
             state.isStopped = true
             return Array(state.watchers.values)
         }

@@ -2,9 +2,9 @@ import Common
 
 /// The state of a MySQL server, as the server reports it. ``Requirement/all`` judges it.
 ///
-///     let facts = try ServerFacts(of: connection)
+///     let facts = try ObservedServer(of: connection)
 ///     for finding in facts.findings(for: .primary) { print(finding.problem, finding.cure.hint(at: "db1")) }
-package struct ServerFacts: Hashable, Sendable {
+package struct ObservedServer: Hashable, Sendable {
     package var version = ""
     package var serverUUID = ""
     package var serverID: UInt32 = 0
@@ -29,7 +29,7 @@ package struct ServerFacts: Hashable, Sendable {
     package var hasSavedSwitch = false
     /// Whether its error log shows that it has reported commits without an ACK, since `super_read_only` was last set or saved. False proves nothing,
     /// because the log may not reach back so far.
-    package var hasToldWithoutACK = false
+    package var hasReportedWithoutACK = false
     /// The number of connected semi-synchronous replicas. Kingbus is one, also while semi-synchronous replication is off.
     package var semiSyncReplicas = 0
     package var channels: [ReplicationChannel] = []
@@ -41,7 +41,7 @@ package struct ServerFacts: Hashable, Sendable {
     package var binlogFilters: [String: String] = [:]
     /// Nil if it was not asked.
     package var grants: Grants?
-    /// What ``Requirement/all`` has found; see ``judge()``.
+    /// What ``Requirement/all`` has found; see ``checkRequirements()``.
     package private(set) var findings: [Finding] = []
 
     package init() {}
@@ -71,7 +71,7 @@ package struct ServerFacts: Hashable, Sendable {
     }
 
     /// Sets ``findings`` from all other facts.
-    package mutating func judge() { findings = Requirement.all.flatMap { $0.findings(in: self) } }
+    package mutating func checkRequirements() { findings = Requirement.all.flatMap { $0.findings(in: self) } }
 
     /// The findings that matter for one use of the server.
     ///

@@ -5,17 +5,17 @@ import Testing
 @testable import NodeUpstream
 
 /// When each candidate is looked at, and which of them have transactions that do not arrive.
-@Suite struct CandidateWatchTests {
+@Suite struct ProbeScheduleTests {
     private func at(_ seconds: Int64) -> NIODeadline { .uptimeNanoseconds(1_000_000_000) + .seconds(seconds) }
 
     @Test func `each candidate is due once in an interval, the one that has waited longest first`() {
-        var watch = CandidateWatch()
+        var watch = ProbeSchedule()
         let due = [0, 1, 2, 3, 59, 60, 99, 100].map { watch.next(of: 3, every: .seconds(60), at: at($0)) }
         #expect(due == [0, 1, 2, nil, nil, 0, 1, 2])
     }
 
     @Test func `a candidate that refuses the login is asked again after an hour, then after two, and as before once it lets us in`() {
-        var watch = CandidateWatch()
+        var watch = ProbeSchedule()
         var asked: [Int64] = []
         for minute: Int64 in 0...300 where watch.next(of: 1, every: .seconds(60), at: at(minute * 60)) != nil {
             watch.refused(0, at: at(minute * 60))
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test func `a check can be hastened, but not that of a candidate which has refused the login`() {
-        var watch = CandidateWatch()
+        var watch = ProbeSchedule()
         #expect(watch.next(of: 1, every: .seconds(60), at: at(0)) == 0)
         watch.hasten(0, at: at(5))
         #expect(watch.next(of: 1, every: .seconds(60), at: at(5)) == 0)
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `transactions that only one candidate has are stranded if they are still there at the next look`() {
-        var watch = CandidateWatch()
+        var watch = ProbeSchedule()
         #expect(watch.note(SourceFile.set("5-6"), at: 1) == nil)
         // Replication has moved the first ones, and is behind again.
         #expect(watch.note(SourceFile.set("9"), at: 1) == nil)

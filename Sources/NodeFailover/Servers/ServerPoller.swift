@@ -7,9 +7,9 @@ import NIOCore
 ///
 /// One thread keeps a connection, and asks for what can change at any moment. Another one logs in from time to time, because every task needs a new
 /// login, and asks for everything. That can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
-final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
+final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
     private struct Shared {
-        var answer: ServerWatch.Answer?
+        var answer: ServerMonitor.Answer?
         var answeredAt = NIODeadline.uptimeNanoseconds(0)
         /// The time of the last sign of life. At first, it is the time at which this watcher began, because the server has not been asked yet.
         var seenAt = NIODeadline.now()
@@ -20,7 +20,7 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
         /// When the connection of the first thread began; nil if there is none.
         var connectedAt: NIODeadline?
         /// The answer over a new login, until the first thread takes it.
-        var complete: ServerWatch.Answer?
+        var complete: ServerMonitor.Answer?
         /// Why a new login or its questions fail.
         var failure: ClientError?
         var isAsked = false
@@ -29,9 +29,9 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
     }
 
     /// A server is silent after this long without a sign of life. Older answers do not count.
-    private static let patience = TimeAmount.seconds(3)
+    private static let timeout = TimeAmount.seconds(3)
     /// A login that waits is a sign of life for this long. A server that stands still in the middle of it looks the same.
-    private static let loginPatience = TimeAmount.seconds(70)
+    private static let loginTimeout = TimeAmount.seconds(70)
     /// The pause between two questions, in milliseconds.
     private static let interval: UInt64 = 1000
     private static let hurriedInterval: UInt64 = 100
@@ -49,7 +49,7 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
     private let stoppers: [Stopper]
 
     private var login: ServerLogin
-    private var session: (connection: MySQLConnection, facts: ServerFacts)?
+    private var session: (connection: MySQLConnection, facts: ObservedServer)?
     private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
     private var wasSilent = false
@@ -77,15 +77,15 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
     func isAt(_ other: ServerTarget) -> Bool { target.url == other.url && target.password == other.password }
 
     /// The last answer; nil if it is too old.
-    var answer: ServerWatch.Answer? { monitor.locked { NIODeadline.now() - shared.answeredAt < Self.patience ? shared.answer : nil } }
+    var answer: ServerMonitor.Answer? { monitor.locked { NIODeadline.now() - shared.answeredAt < Self.timeout ? shared.answer : nil } }
 
     /// The last answer, however old.
-    var lastAnswer: ServerWatch.Answer? { monitor.locked { shared.answer } }
+    var lastAnswer: ServerMonitor.Answer? { monitor.locked { shared.answer } }
 
     /// Why a new login fails at a server that is alive; nil if it works.
     var failure: ClientError? { isSilent ? nil : monitor.locked { shared.failure } }
 
-    var isSilent: Bool { monitor.locked { NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginPatience : Self.patience) } }
+    var isSilent: Bool { monitor.locked { NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout) } }
 
     /// Seconds since the last sign of life, or a billion if there was none yet. Otherwise a node that has just started would look as if it had
     /// reached the server recently.
@@ -165,7 +165,7 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
         }
     }
 
-    private func question() throws(ClientError) -> ServerFacts {
+    private func question() throws(ClientError) -> ObservedServer {
         if case (let connection, var facts)? = session {
             let newer = monitor.locked { shared.complete.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
             if let newer, newer.facts.serverUUID == facts.serverUUID { facts.adopt(newer.facts) }
@@ -186,13 +186,13 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
     }
 
     /// - Returns: whether the answer differs from the last one.
-    private func take(_ facts: ServerFacts, askedAt: NIODeadline) -> Bool {
+    private func take(_ facts: ObservedServer, askedAt: NIODeadline) -> Bool {
         var facts = facts
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
         progress.take(facts, required: required(), at: .now())
         return monitor.locked {
             let last = shared.answer?.facts
-            shared.answer = ServerWatch.Answer(facts: facts, askedAt: askedAt, progress: progress)
+            shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress)
             (shared.answeredAt, shared.seenAt, shared.isSeen) = (.now(), .now(), true)
             return facts != last
         }
@@ -207,9 +207,9 @@ final class ServerWatcher: @unchecked Sendable {  // `monitor` protects `shared`
             // Without a connection, the other thread logs in all the time.
             guard let connectedAt = monitor.locked({ shared.connectedAt }), login.isDue else { continue }
             let askedAt = NIODeadline.now()
-            var answer: ServerWatch.Answer?
+            var answer: ServerMonitor.Answer?
             var failure: ClientError?
-            do throws(ClientError) { answer = ServerWatch.Answer(facts: try login.connect {}.facts, askedAt: askedAt) } catch {
+            do throws(ClientError) { answer = ServerMonitor.Answer(facts: try login.connect {}.facts, askedAt: askedAt) } catch {
                 failure = error
             }
             failures = failure == nil ? 0 : failures + 1

@@ -1,7 +1,7 @@
 import MySQLClient
 
 /// What the state of a registered server means for a failover.
-extension ServerFacts {
+extension ObservedServer {
     /// Whether it accepts writes, or could make clients wait for an ACK.
     var isOpen: Bool { !isReadOnly || waitsForACK }
 

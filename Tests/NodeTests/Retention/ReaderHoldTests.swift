@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeServing
 
-@Suite struct ReaderPlaceTests {
+@Suite struct ReaderHoldTests {
     private let fixture: LogFixture
     private let segments: [Segment]
     private let now = NIODeadline.uptimeNanoseconds(1_000_000_000_000)
@@ -19,7 +19,7 @@ import Testing
     private func index(_ place: Int) -> UInt64 { segments[place].firstIndex }
 
     @Test func `a segment is needed until what was sent of it has been read`() {
-        var place = ReaderPlace(segment: segments[0])
+        var place = ReaderHold(segment: segments[0])
         place.move(to: segments[0], sentBytes: 100, at: now)
         place.move(to: segments[1], sentBytes: 200, at: now)
         #expect(place.neededIndex(at: now) == index(0))
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func `of several segments on their way the first is needed`() {
-        var place = ReaderPlace(segment: segments[0])
+        var place = ReaderHold(segment: segments[0])
         place.move(to: segments[1], sentBytes: 100, at: now)
         place.move(to: segments[2], sentBytes: 200, at: now + .seconds(5))
         #expect(place.neededIndex(at: now + .seconds(9)) == index(0))
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test func `a segment of which nothing was sent is not needed behind it`() {
-        var place = ReaderPlace(segment: segments[0])
+        var place = ReaderHold(segment: segments[0])
         place.move(to: segments[1], sentBytes: 0, at: now)
         #expect(place.neededIndex(at: now) == index(1))
         place.move(to: segments[1], sentBytes: 100, at: now)
@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test func `a segment is needed until a semi-synchronous replica has acknowledged something from a later one`() {
-        var place = ReaderPlace(segment: segments[0], isAcknowledged: true)
+        var place = ReaderHold(segment: segments[0], isAcknowledged: true)
         place.move(to: segments[1], sentBytes: 100, at: now)
         place.move(to: segments[2], sentBytes: 200 + 64 << 20, at: now)
         #expect(place.neededIndex(at: now + .hours(1)) == index(0))
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test func `purged files stay on disk for who reads them, and are counted`() {
-        let place = ReaderPlace(segment: segments[1])
+        let place = ReaderHold(segment: segments[1])
         #expect(place.purgedBytes == 0)
         fixture.log.catalog.purge(below: index(3))
         #expect(place.purgedBytes == segments[1].byteCount + segments[2].byteCount)

@@ -12,7 +12,7 @@ extension Peers {
     /// - Throws: ``PeerError`` with the reason of a refusal, or if no node answers.
     package func probe(_ address: HostPort, expecting: (name: String, incarnation: UInt64)?) async throws -> PeerHello {
         let timeout = Self.connectTimeout + OutboundPeer.handshakeTimeout
-        let hello = try await visit(address, expecting: expecting, isVisit: true, timeout: timeout) { _ in true }
+        let hello = try await connectOnce(address, expecting: expecting, isProbe: true, timeout: timeout) { _ in true }
         // An empty node answers any other empty node.
         if let expecting, hello.name != expecting.name || hello.incarnation != expecting.incarnation {
             let (wanted, found) = (String(expecting.incarnation, radix: 16), String(hello.incarnation, radix: 16))
@@ -32,8 +32,8 @@ extension Peers {
                 guard let address = HostPort(parsing: member.peerAddress) else { continue }
                 group.addTask {
                     do {
-                        _ = try await self.visit(
-                            address, expecting: (member.name, member.incarnation), isVisit: true, timeout: Self.connectTimeout
+                        _ = try await self.connectOnce(
+                            address, expecting: (member.name, member.incarnation), isProbe: true, timeout: Self.connectTimeout
                         ) { _ in true }
                     } catch let error as PeerError where error.code != .olderCopy {
                         self.logger.debug("\(member.name) was not asked about this node's data directory: \(error)")
@@ -49,7 +49,7 @@ extension Peers {
     /// - Throws: ``PeerError`` as ``probe(_:expecting:)``, or if the node does not take the entry.
     func found(_ entry: LogEntry, at address: HostPort, expecting: (name: String, incarnation: UInt64)) async throws {
         let isSent = NIOLoopBoundBox.makeBoxSendingValue(false, eventLoop: loop)
-        _ = try await visit(address, expecting: expecting, isVisit: false, timeout: Self.foundingTimeout) { peer in
+        _ = try await connectOnce(address, expecting: expecting, isProbe: false, timeout: Self.foundingTimeout) { peer in
             // The first answer is for the hello, the second for the entry.
             if isSent.value { return true }
             isSent.value = true
@@ -60,8 +60,8 @@ extension Peers {
 
     /// Connects to a node, and calls `onAccepted` for each answer that is not a refusal. If it returns true, the visit ends with the hello
     /// in that answer.
-    private func visit(
-        _ address: HostPort, expecting: (name: String, incarnation: UInt64)?, isVisit: Bool, timeout: TimeAmount,
+    private func connectOnce(
+        _ address: HostPort, expecting: (name: String, incarnation: UInt64)?, isProbe: Bool, timeout: TimeAmount,
         onAccepted: @escaping @Sendable (OutboundPeer) -> Bool
     ) async throws -> PeerHello {
         let expected = expecting.map { PeerIdentity(name: $0.name, incarnation: $0.incarnation) }
@@ -72,14 +72,14 @@ extension Peers {
                 return promise.futureResult
             }
             let peer = OutboundPeer(
-                hello: PeerHello(self.local, expected: expected, isVisit: isVisit), address: address, catalog: self.catalog)
+                hello: PeerHello(self.local, expected: expected, isProbe: isProbe), address: address, catalog: self.catalog)
             let key = ObjectIdentifier(peer)
-            self.visits[key] = peer
+            self.probes[key] = peer
             let deadline = self.loop.assumeIsolated().scheduleTask(in: timeout) { [weak peer] in
                 peer?.end(PeerError(.timeout, "\(address) does not answer in time"))
             }
             let finish: (Result<PeerHello, any Error>) -> Void = { result in
-                guard let peer = self.visits.removeValue(forKey: key) else { return }
+                guard let peer = self.probes.removeValue(forKey: key) else { return }
                 deadline.cancel()
                 promise.completeWith(result)
                 peer.end(PeerError(.unreachable, "the visit is over"))

@@ -1,7 +1,7 @@
 import Glibc
 
 /// Why the node cannot start, or a request cannot be carried out, as one line for a person: what is wrong, where, and what to do.
-package struct SetupError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct NodeError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String
     /// The exit code of the process.
     package var exitCode: Int32

@@ -3,7 +3,7 @@ import Synchronization
 
 /// Reports each subject only once, even if several threads find it repeatedly. After ``maxCount`` lines, it prints a last message and
 /// stops, because an input may have any number of tables.
-package final class OnceTold: @unchecked Sendable {  // `write` is thread-safe: it writes whole lines.
+package final class WarnOnce: @unchecked Sendable {  // `write` is thread-safe: it writes whole lines.
     package static let maxCount = 1000
 
     private let told = Mutex<Set<String>>([])
@@ -15,7 +15,7 @@ package final class OnceTold: @unchecked Sendable {  // `write` is thread-safe: 
     /// - Parameters:
     ///   - subject: what the line is about. There is one line for each subject.
     ///   - line: made only if it is reported.
-    package func tell(about subject: String, _ line: @autoclosure () -> String) {
+    package func logLine(about subject: String, _ line: @autoclosure () -> String) {
         let isLast = told.withLock { told -> Bool? in
             guard told.count < Self.maxCount, told.insert(subject).inserted else { return nil }
             return told.count == Self.maxCount

@@ -5,7 +5,7 @@ import NIOCore
 /// entries.
 ///
 /// The pace is at least twice the speed at which the log grows, so that the member catches up however much is written.
-struct CatchUpPace {
+struct CatchUpRateLimiter {
     /// How much may be sent at once after a pause.
     private static let burst = TimeAmount.milliseconds(250)
     private static let samplingTime = TimeAmount.seconds(1)

@@ -86,8 +86,8 @@ extension Upstream {
     /// Checks whether Kingbus could pull from a candidate.
     ///
     /// - Parameter completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
-    func look(at candidate: Int, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
-        do { look(at: try makeTarget(candidate)) { completion($0, $1.facts) } } catch {
+    func probe(at candidate: Int, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
+        do { probe(at: try makeTarget(candidate)) { completion($0, $1.facts) } } catch {
             completion(.retry(.upstreamSettings, "the upstream's settings cannot be used: \(error)"), .init())
         }
     }
@@ -97,12 +97,12 @@ extension Upstream {
     /// - Parameters:
     ///   - isPardoned: whether to ignore blocks of the server.
     ///   - completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
-    func look(
+    func probe(
         at target: Target, isPardoned: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
     ) {
         var ours = ours(committed.snapshot.state)
         if isPardoned { ours.blocks = [] }
-        let handler = makeHandler(target, ours, for: .look) { _ in
+        let handler = makeHandler(target, ours, for: .probe) { _ in
             // Only a connection whose purpose is a dump asks for this, whatever the server sends.
             preconditionFailure("a connection that looks does not dump")
         }
@@ -112,9 +112,9 @@ extension Upstream {
             }
             var compressing = target
             compressing.url.compression = .zstd
-            look(at: compressing, isPardoned: isPardoned, completion: completion)
+            probe(at: compressing, isPardoned: isPardoned, completion: completion)
         }
-        handler.onLook = { [unowned handler] in completion(nil, handler.preparation) }
+        handler.onProbe = { [unowned handler] in completion(nil, handler.preparation) }
         open(handler, to: target) { if case .failure(let failure) = $0 { completion(failure, handler.preparation) } }
     }
 }

@@ -4,7 +4,7 @@ import Testing
 @testable import NodeUpstream
 
 /// When a leader that cannot pull transfers leadership.
-@Suite struct PullWatchTests {
+@Suite struct StalledLeaderTimerTests {
     struct Case: Sendable {
         var title: String
         var isLeader = true
@@ -40,7 +40,7 @@ import Testing
         _ given: Case
     ) {
         let start = NIODeadline.uptimeNanoseconds(1_000_000_000_000)
-        var watch = PullWatch(at: start)
+        var watch = StalledLeaderTimer(at: start)
         let transfers = (Int64(1)...60).filter { second in
             var status = Upstream.Status()
             status.state = given.failure.contains(second) ? given.state : .running

@@ -10,7 +10,7 @@ import NodeUpstream
 /// - A login that waits, for a lock or for the plugin connection_control, keeps its connection at the server after the client has gone. So a login
 ///   that was greeted is not given up for a long time.
 /// - Servers lock accounts after some wrong passwords in a row.
-struct LoginPace: Sendable {
+struct LoginRateLimiter: Sendable {
     private static let greetingTimeouts = TimeAmount.seconds(1)...TimeAmount.hours(1)
     private static let loginTimeouts = TimeAmount.seconds(10)...TimeAmount.hours(1)
     private static let pauses = (first: TimeAmount.seconds(5), last: TimeAmount.minutes(1))

@@ -2,7 +2,7 @@ import Log
 import NIOCore
 
 /// The segment that a dump reads, and those whose events may still be on their way to the reader.
-package struct ReaderPlace: Sendable {
+package struct ReaderHold: Sendable {
     /// More than the buffers of two sockets hold.
     private static let maxUnreadBytes: UInt64 = 64 << 20
     /// After this time, a reader that accepts data at all has received the content of those buffers.

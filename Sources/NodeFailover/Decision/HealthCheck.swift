@@ -4,14 +4,14 @@ import NodeUpstream
 
 /// Decides whether load balancers should send clients to a registered server. A node uses its own log and the server's last answer, so this also
 /// works without a leader.
-package struct ServerProbe: Sendable {
+package struct HealthCheck: Sendable {
     var settings: FailoverSettings
     /// Every committed transaction.
     var log: GTIDSet
     /// The server's last answer; nil if it does not answer this node.
-    var answer: ServerWatch.Answer?
+    var answer: ServerMonitor.Answer?
 
-    package init(settings: FailoverSettings, log: GTIDSet, answer: ServerWatch.Answer? = nil) {
+    package init(settings: FailoverSettings, log: GTIDSet, answer: ServerMonitor.Answer? = nil) {
         self.settings = settings
         self.log = log
         self.answer = answer
@@ -53,7 +53,7 @@ package struct ServerProbe: Sendable {
 
 extension RegisteredServer {
     /// Why clients cannot commit there, if it is the primary; nil if they can.
-    func reasonNotToWrite(_ answer: ServerWatch.Answer) -> String? {
+    func reasonNotToWrite(_ answer: ServerMonitor.Answer) -> String? {
         guard answer.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(answer.facts) }
         if answer.facts.isReadOnly { return "it does not accept writes" }
         return answer.facts.isOffline ? "it does not accept clients" : answer.progress.reasonForWaiting

@@ -4,7 +4,7 @@ import Log
 /// Which parts of the upstream's binlog files a segment has, according to the headers of its entries.
 ///
 /// It takes some hundred bytes for each file.
-struct SegmentWalk: Sendable {
+struct SegmentIndex: Sendable {
     /// Events of one file that follow each other without a gap.
     struct Part: Sendable {
         /// As readers see it.
@@ -115,8 +115,8 @@ extension LogState {
     var previousGTIDsBytes: UInt64 { UInt64(EventHeader.byteCount + executed.encoded().count + checksum.byteCount) }
 
     /// - Returns: nil if there is more than a PREVIOUS_GTIDS event between the FORMAT_DESCRIPTION and the event.
-    fileprivate func opening(_ event: SegmentWalk.Event, after formatEnd: UInt64) -> SegmentWalk.Opening? {
+    fileprivate func opening(_ event: SegmentIndex.Event, after formatEnd: UInt64) -> SegmentIndex.Opening? {
         guard event.position >= formatEnd, event.position - formatEnd <= previousGTIDsBytes else { return nil }
-        return SegmentWalk.Opening(formatEnd: formatEnd, event: event)
+        return SegmentIndex.Opening(formatEnd: formatEnd, event: event)
     }
 }

@@ -3,7 +3,7 @@
 /// The life of a table is the time from its CREATE TABLE to its DROP TABLE, whatever names the table has. If the log has no CREATE TABLE for it,
 /// the table is older than the log, or it was created while the binlog was off. A position is a number of statements: "after 3" means after the
 /// third one.
-struct TableLives: Sendable {
+struct TableLineage: Sendable {
     /// Why something is not known, and the statement that is the reason.
     struct Gap: Error, Hashable, Sendable {
         var reason: String
@@ -284,37 +284,37 @@ struct TableLives: Sendable {
     }
 }
 
-extension Result<TableLayout, TableLives.Gap> {
+extension Result<TableLayout, TableLineage.Gap> {
     fileprivate var byteEstimate: Int { if case .success(let layout) = self { layout.byteEstimate } else { 0 } }
 
     /// The columns after one more step.
-    func applying(_ step: TableLives.Step) -> Self {
+    func applying(_ step: TableLineage.Step) -> Self {
         following(step) { layout, edits throws(TableLayout.Misfit) in try layout.apply(edits, by: step.statement) }
     }
 
     /// The columns before a step.
-    func undoing(_ step: TableLives.Step) -> Self {
+    func undoing(_ step: TableLineage.Step) -> Self {
         following(step) { layout, edits throws(TableLayout.Misfit) in try layout.undo(edits) }
     }
 
     private func following(
-        _ step: TableLives.Step, _ change: (inout TableLayout, [ColumnEdit]) throws(TableLayout.Misfit) -> Void
+        _ step: TableLineage.Step, _ change: (inout TableLayout, [ColumnEdit]) throws(TableLayout.Misfit) -> Void
     ) -> Self {
         guard case .success(var layout) = self else { return self }
         switch step.edits {
         case .failure(let gap): return .failure(gap)
         case .success(let edits):
             do throws(TableLayout.Misfit) { try change(&layout, edits) } catch {
-                return .failure(TableLives.Gap(error.reason, by: step.statement))
+                return .failure(TableLineage.Gap(error.reason, by: step.statement))
             }
             return .success(layout)
         }
     }
 }
 
-extension [TableLives.Holder] {
+extension [TableLineage.Holder] {
     /// The holder of the name after `count` statements. The holders are in the order of the log.
-    fileprivate func last(notAfter count: Int) -> TableLives.Holder? {
+    fileprivate func last(notAfter count: Int) -> TableLineage.Holder? {
         var (low, high) = (0, self.count)
         while low < high {
             let middle = (low + high) / 2

@@ -5,9 +5,9 @@ import NIOCore
 ///
 /// Clients of a semi-synchronous primary wait until a leader pulls. Without this, they would wait for as long as the leader does not reach
 /// the primary, or its disk is full.
-package struct PullWatch: Sendable {
+package struct StalledLeaderTimer: Sendable {
     /// How long a leader may fail to pull. Most failures end sooner.
-    private static let patience = TimeAmount.seconds(5)
+    private static let timeout = TimeAmount.seconds(5)
     /// The pause after a transfer. It may have failed, and the log accepts nothing during a transfer.
     private static let pause = TimeAmount.seconds(30)
 
@@ -29,7 +29,7 @@ package struct PullWatch: Sendable {
             lastPull = max(lastPull, now)
             return []
         }
-        guard now - lastPull > (isCutOff ? .zero : Self.patience) else { return [] }
+        guard now - lastPull > (isCutOff ? .zero : Self.timeout) else { return [] }
         let pullers = pullers()
         if !pullers.isEmpty { lastPull = now + Self.pause }
         return pullers

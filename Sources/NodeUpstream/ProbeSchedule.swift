@@ -11,7 +11,7 @@ import NIOCore
 ///
 /// An old primary that was restarted alone looks healthy, and Kingbus may pull from it although another candidate is the primary now. Transactions of
 /// the other candidate would never arrive, and nothing else shows that.
-struct CandidateWatch: Sendable {
+struct ProbeSchedule: Sendable {
     private struct Candidate {
         var notBefore = NIODeadline.uptimeNanoseconds(0)
         /// Refused logins in a row.

@@ -6,10 +6,10 @@ import Common
 ///
 /// Only one thread has it at a time: first the one that fills it, then the one that prints it. The compiler does not check this, because
 /// its properties are used for every event.
-final class Work: @unchecked Sendable {
+final class WorkUnit: @unchecked Sendable {
     /// An item of the stretch.
     enum Item {
-        /// Consecutive events in ``Work/bytes``. The first one begins at `offset` in its file.
+        /// Consecutive events in ``WorkUnit/bytes``. The first one begins at `offset` in its file.
         case events(Range<Int>, offset: UInt64, isUncommitted: Bool)
         /// A line about the file, for formats with comments.
         case comment(String)

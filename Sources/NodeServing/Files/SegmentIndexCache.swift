@@ -3,17 +3,17 @@ import Log
 import NIOPosix
 import Synchronization
 
-/// Reads the headers of the segments' entries, once for all clients, and keeps the result (``SegmentWalk``).
+/// Reads the headers of the segments' entries, once for all clients, and keeps the result (``SegmentIndex``).
 ///
 /// A segment of small entries has to be read completely, which takes seconds for 1 GiB. So this happens on threads of its own. On an event
 /// loop, all connections would wait. On NIO's shared threads, a new leader would wait, because it reads the log before it connects to the
 /// upstream.
-final class SegmentWalks: Sendable {
+final class SegmentIndexCache: Sendable {
     typealias Completion = @Sendable () -> Void
 
     private struct Shared {
         /// By the indexes of the segments' first entries.
-        var walks: [UInt64: SegmentWalk] = [:]
+        var walks: [UInt64: SegmentIndex] = [:]
         /// Why the last reading for a dump ended early.
         var failures: [UInt64: any Error] = [:]
         /// Called when a segment has been read.
@@ -41,7 +41,7 @@ final class SegmentWalks: Sendable {
     deinit { pool.shutdownGracefully { _ in } }
 
     /// The part of a segment's result that is known so far.
-    func known(_ segment: Segment) -> SegmentWalk { shared.withLock { $0.walks[segment.firstIndex] } ?? SegmentWalk(segment) }
+    func known(_ segment: Segment) -> SegmentIndex { shared.withLock { $0.walks[segment.firstIndex] } ?? SegmentIndex(segment) }
 
     /// The most bytes of the segments' files that ``read(_:through:)`` still has to read.
     func unreadBytes(of segments: [Segment], through visible: UInt64) -> UInt64 {
@@ -66,7 +66,7 @@ final class SegmentWalks: Sendable {
     /// Reads the rest of the segment on this thread.
     ///
     /// - Throws: ``LogError`` if the segment is damaged. The intact part before that place is not read again.
-    @discardableResult func read(_ segment: Segment, through visible: UInt64) throws(LogError) -> SegmentWalk {
+    @discardableResult func read(_ segment: Segment, through visible: UInt64) throws(LogError) -> SegmentIndex {
         var walk = known(segment)
         guard walk.unreadBytes(of: segment, through: visible) > 0 else { return walk }
         var reader = SegmentReader(segment: segment, at: walk.offset, index: walk.nextIndex)
@@ -91,7 +91,7 @@ final class SegmentWalks: Sendable {
         return walk
     }
 
-    private func note(_ walk: SegmentWalk, of segment: Segment) {
+    private func note(_ walk: SegmentIndex, of segment: Segment) {
         shared.withLock { shared in
             guard shared.walks[segment.firstIndex].map({ $0.nextIndex < walk.nextIndex }) ?? true else { return }
             shared.walks[segment.firstIndex] = walk

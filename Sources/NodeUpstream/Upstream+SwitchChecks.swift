@@ -71,7 +71,7 @@ extension Upstream {
 
     /// Checks everything that could prevent a dump from a server. A block of the server does not count, because a person has named the server.
     private func tryOut(_ target: Target, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
-        look(at: target, isPardoned: true) { [self] failure, preparation in
+        probe(at: target, isPardoned: true) { [self] failure, preparation in
             if let failure { return completion(failure, preparation.facts) }
             var isWaiting = true
             // The dump compares it again before anything is stored.
@@ -96,7 +96,7 @@ extension Upstream {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 let target = makeTarget(url, password)
-                askAll([url.withoutPassword], by: { _, answer in look(at: target, isPardoned: true) { answer($0, $1.facts) } }) {
+                askAll([url.withoutPassword], by: { _, answer in probe(at: target, isPardoned: true) { answer($0, $1.facts) } }) {
                     continuation.resume(returning: $0[0])
                 }
             }
@@ -113,7 +113,7 @@ extension Upstream {
                     return continuation.resume(returning: facts)
                 }
                 let known = connection.handler.facts
-                askAll([connection.handler.endpoint], by: { look(at: connection.candidate, completion: $1) }) {
+                askAll([connection.handler.endpoint], by: { probe(at: connection.candidate, completion: $1) }) {
                     continuation.resume(returning: $0[0].facts.executed == nil ? known : $0[0].facts)
                 }
             }
@@ -172,7 +172,7 @@ extension Upstream {
     package func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool) async -> UpstreamFailure? {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
-                askAll(settings.urls, by: { look(at: $0, completion: $1) }) { answers in
+                askAll(settings.urls, by: { probe(at: $0, completion: $1) }) { answers in
                     continuation.resume(returning: Self.reasonNotToSkip(gtids, isForced: isForced, answers: answers))
                 }
             }

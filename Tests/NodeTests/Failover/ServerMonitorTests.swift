@@ -9,7 +9,7 @@ import Testing
 @testable import NodeFailover
 
 /// What counts as a sign of life of a MySQL server.
-@Suite struct ServerWatchTests {
+@Suite struct ServerMonitorTests {
     private static let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
     private static func target(_ name: String, _ url: String) throws -> ServerTarget {
@@ -27,7 +27,7 @@ import Testing
         let gone = try await SourcePort(source)
         try await gone.close()
         let stopped = try await RawServer(answer: [])
-        let watch = ServerWatch(logger: Self.logger) { GTIDSet() }
+        let watch = ServerMonitor(logger: Self.logger) { GTIDSet() }
         defer { watch.stop() }
         let changes = Mutex(0)
         watch.onChange { changes.withLock { $0 += 1 } }
@@ -61,24 +61,24 @@ import Testing
     }
 
     @Test func `a server that stands still for a day gets far fewer connections than MySQL allows errors`() {
-        var pace = LoginPace()
+        var rateLimiter = LoginRateLimiter()
         var (now, attempts) = (NIODeadline.uptimeNanoseconds(0), 0)
         while now < .uptimeNanoseconds(0) + .hours(24) {
-            (now, attempts) = (now + pace.timeouts.greeting, attempts + 1)
-            pace.failed(ClientError(.silent, at: "db1", ""), wasGreeted: false, at: now)
+            (now, attempts) = (now + rateLimiter.timeouts.greeting, attempts + 1)
+            rateLimiter.failed(ClientError(.silent, at: "db1", ""), wasGreeted: false, at: now)
         }
         #expect(attempts < 50)
         // A server that is down refuses at once, and may be back at any moment.
-        pace.failed(ClientError(.unreachable, at: "db1", ""), wasGreeted: false, at: now)
-        #expect(pace.timeouts.greeting == .seconds(1) && pace.next <= now)
+        rateLimiter.failed(ClientError(.unreachable, at: "db1", ""), wasGreeted: false, at: now)
+        #expect(rateLimiter.timeouts.greeting == .seconds(1) && rateLimiter.next <= now)
     }
 
     @Test func `a login that the server delays is not given up and repeated all the time`() {
-        var pace = LoginPace()
+        var rateLimiter = LoginRateLimiter()
         var (now, attempts) = (NIODeadline.uptimeNanoseconds(0), 0)
         while now < .uptimeNanoseconds(0) + .hours(1) {
-            (now, attempts) = (now + pace.timeouts.login, attempts + 1)
-            pace.failed(ClientError(.silent, at: "db1", ""), wasGreeted: true, at: now)
+            (now, attempts) = (now + rateLimiter.timeouts.login, attempts + 1)
+            rateLimiter.failed(ClientError(.silent, at: "db1", ""), wasGreeted: true, at: now)
         }
         #expect(attempts <= 6)
     }

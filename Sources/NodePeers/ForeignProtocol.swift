@@ -1,5 +1,5 @@
 /// A client or server of another protocol, at a port where nodes expect each other.
-enum PeerStranger: Hashable, Sendable {
+enum ForeignProtocol: Hashable, Sendable {
     case http
     case tls
     case mysql

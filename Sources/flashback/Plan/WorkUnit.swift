@@ -1,5 +1,5 @@
 /// Whole transactions of an input that are wanted and have one format. One thread undoes a stretch.
-final class Stretch: Sendable {
+final class WorkUnit: Sendable {
     /// A stretch that has at least this number of blocks ends with the current transaction.
     static let wantedBlockCount = 4
     /// Events of more bytes count as large. If their rows are small, their SQL is many times as long.
@@ -24,16 +24,16 @@ final class Stretch: Sendable {
 
 /// Collects what is to be undone in stretches, and passes on each one as soon as it is complete.
 struct StretchList {
-    private(set) var stretches: [Stretch] = []
+    private(set) var stretches: [WorkUnit] = []
     /// The wanted events of the open stretch.
     var blocks: BlockList
     /// The input and the format of the open stretch; nil if there is none.
     private var source: (input: PlannedInput, format: FileFormat)?
     let blockBytes: Int
-    private let hand: (Stretch) -> Void
+    private let hand: (WorkUnit) -> Void
 
     /// - Parameter hand: takes each stretch.
-    init(blockBytes: Int, hand: @escaping (Stretch) -> Void) {
+    init(blockBytes: Int, hand: @escaping (WorkUnit) -> Void) {
         self.blockBytes = blockBytes
         self.hand = hand
         blocks = BlockList(blockBytes: blockBytes)
@@ -43,7 +43,7 @@ struct StretchList {
     mutating func beginTransaction(of input: PlannedInput, _ format: FileFormat) {
         if let source {
             let isSame = source.input === input && source.format === format
-            if isSame, blocks.byteCount < Stretch.wantedBlockCount * blockBytes { return }
+            if isSame, blocks.byteCount < WorkUnit.wantedBlockCount * blockBytes { return }
             endStretch()
         }
         source = (input, format)
@@ -53,7 +53,7 @@ struct StretchList {
     mutating func endStretch() {
         defer { source = nil }
         guard let source, blocks.byteCount > 0 else { return }
-        let stretch = Stretch(of: source.input, format: source.format, blocks)
+        let stretch = WorkUnit(of: source.input, format: source.format, blocks)
         source.input.retain()
         stretches.append(stretch)
         hand(stretch)
