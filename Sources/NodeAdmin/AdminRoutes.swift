@@ -113,16 +113,16 @@ enum AdminRoutes {
 
     private static func upstream(_ node: any AdminBackend) -> [AdminRoute] {
         [
-            .read("/v1/upstream", "The servers that the binlog is pulled from.", node.upstreamAnswer),
+            .read("/v1/upstream", "The servers that the binlog is read from.", node.upstreamAnswer),
             .change(
                 .put, "/v1/upstream",
-                "Sets the servers that the binlog is pulled from. If one is in use and no new one can be, this needs force.",
+                "Sets the servers that the binlog is read from. If one is in use and no new one can be, this needs force.",
                 body: node.setUpstream),
             .change(
                 .post, "/v1/upstream/switch",
-                "Pulls from another server. If its transactions differ from the log's, this needs force.", body: node.switchUpstream),
-            .change(.post, "/v1/upstream/start", "Starts pulling from the upstream.", node.startUpstream),
-            .change(.post, "/v1/upstream/stop", "Stops pulling from the upstream.", node.stopUpstream),
+                "Reads from another server. If its transactions differ from the log's, this needs force.", body: node.switchUpstream),
+            .change(.post, "/v1/upstream/start", "Starts reading from the upstream.", node.startUpstream),
+            .change(.post, "/v1/upstream/stop", "Stops reading from the upstream.", node.stopUpstream),
             .change(
                 .post, "/v1/upstream/skip", "Continues without transactions that the upstream has purged.", body: node.skipTransactions),
         ]

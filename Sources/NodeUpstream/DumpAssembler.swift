@@ -251,7 +251,7 @@ struct DumpAssembler {
         return .refused(
             .upstreamDumpError, message,
             hint:
-                "Pull from another server, or repair this one's binary log. Kingbus asks again once a minute; kingbus-ctl upstream start asks at once."
+                "Read from another server, or repair this one's binary log. Kingbus asks again once a minute; kingbus-ctl upstream start asks at once."
         )
     }
 

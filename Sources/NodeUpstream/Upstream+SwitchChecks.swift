@@ -198,6 +198,6 @@ extension Upstream {
         }
         return UpstreamFailure(
             kind: .blocked, code: "not_purged", message: reasons.isEmpty ? "no upstream is set" : reasons.joined(separator: "; "),
-            hint: "Pull from a server that has the transactions, or accept the gap all the same with --force (\"force\": true).")
+            hint: "Read from a server that has the transactions, or accept the gap all the same with --force (\"force\": true).")
     }
 }

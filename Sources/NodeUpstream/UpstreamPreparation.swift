@@ -315,7 +315,7 @@ package struct UpstreamPreparation {
             var failure = UpstreamFailure.blocked(
                 .upstreamPurged, "the upstream has purged transactions that Kingbus needs: \(missing)",
                 hint:
-                    "Pull from a server that still has them. If none has, replicas can do without them once you accept the gap: kingbus-ctl upstream skip --gtid \(missing)"
+                    "Read from a server that still has them. If none has, replicas can do without them once you accept the gap: kingbus-ctl upstream skip --gtid \(missing)"
             )
             failure.missing = missing
             throw failure
@@ -348,7 +348,7 @@ extension UpstreamPreparation.Facts {
 
 extension UpstreamFailure {
     fileprivate static let restoredHint =
-        "It was restored, reset or replaced by an older copy. Pull from a server that has them: kingbus-ctl upstream set. Once this one has them again: kingbus-ctl upstream start."
+        "It was restored, reset or replaced by an older copy. Read from a server that has them: kingbus-ctl upstream set. Once this one has them again: kingbus-ctl upstream start."
 
     /// Whether a running dump must end for this reason. The dump itself would not show an error.
     var endsDump: Bool { !isCatchingUp && (alert == .upstreamErrant || alert == .upstreamFollows) }

@@ -66,10 +66,10 @@ extension Requirement {
     private static let minExpiryDays: UInt64 = 3
     private static let daySeconds: UInt64 = 86_400
     private static let expiry =
-        "The server soon removes its binary logs. If Kingbus cannot pull for longer than that, it misses transactions."
+        "The server soon removes its binary logs. If Kingbus cannot read from it for longer than that, it misses transactions."
 
     private static let binlog: [Requirement] = [
-        variable("log_bin", "ON", obstacleForSources, "The server writes no binary log, so there is nothing to pull.") { value, _ in
+        variable("log_bin", "ON", obstacleForSources, "The server writes no binary log, so there is nothing to read.") { value, _ in
             value == "ON" ? nil : Cure(option: .write("log_bin=binlog"))
         },
         variable(
@@ -134,7 +134,7 @@ extension Requirement {
     private static let durability: [Requirement] = [
         variable(
             "sync_binlog", is: "1", [.upstream: .warning, .primary: .warning],
-            "If its machine fails, the server can lose transactions that Kingbus has. Kingbus then stops pulling from it."),
+            "If its machine fails, the server can lose transactions that Kingbus has. Kingbus then stops reading from it."),
         variable(
             "innodb_flush_log_at_trx_commit", is: "1", [.upstream: .warning, .primary: .warning],
             "If its machine fails, the server's tables can lose transactions that its binary log and all replicas have."),
@@ -325,7 +325,7 @@ extension Requirement {
         Requirement(
             name: "max_connect_errors of an upstream", wanted: "at least 10000, or skip_name_resolve=ON", levels: [.upstream: .advice],
             meaning:
-                "After this many interrupted connections in a row, the server blocks a host. Kingbus cannot pull from a host that is blocked.",
+                "After this many interrupted connections in a row, the server blocks a host. Kingbus cannot read from it on a host that is blocked.",
             reads: []
         ) { facts in
             let name = "max_connect_errors"
@@ -349,7 +349,7 @@ extension Requirement {
         privileges(
             "privileges to pull", ["REPLICATION SLAVE", "REPLICATION CLIENT"],
             [.upstream: .obstacle, .registered: .obstacle, .primary: .obstacle],
-            "Kingbus cannot pull as this user."),
+            "Kingbus cannot read the binary log as this user."),
         privileges(
             "privileges to change the primary",
             [

@@ -6,7 +6,7 @@ import ToolArguments
 struct UpstreamCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upstream",
-        abstract: "Shows or changes the MySQL server that the cluster pulls the binlog from.",
+        abstract: "Shows or changes the MySQL server that the cluster reads the binlog from.",
         subcommands: [Show.self, Set.self, Switch.self, Start.self, Stop.self, Skip.self]
     )
 
@@ -54,7 +54,7 @@ struct UpstreamCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
         var passwordFile: String?
 
-        @Flag(help: "Replace the upstream even if none of the new servers can be pulled from now.")
+        @Flag(help: "Replace the upstream even if none of the new servers can be read from now.")
         var force = false
 
         func validate() throws {
@@ -126,7 +126,7 @@ struct UpstreamCommand: AsyncParsableCommand {
 
     struct Stop: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops pulling from the upstream until you start it again.",
+            abstract: "Stops reading from the upstream until you start it again.",
             discussion: """
                 Replicas get no new transactions in the meantime. With semi-sync, clients of the upstream wait for an acknowledgement.
                 """
@@ -136,7 +136,7 @@ struct UpstreamCommand: AsyncParsableCommand {
         @OptionGroup var confirmation: Confirmation
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let change = "Stops pulling from the upstream; replicas get no new transactions"
+            let change = "Stops reading from the upstream; replicas get no new transactions"
             guard try confirmation.allows(change, connection.output) else { return .success }
             try print(try await client.post("/v1/upstream/stop")) { "upstream stopped\n" }
             return .success

@@ -6,7 +6,7 @@ import ToolArguments
 extension UpstreamCommand {
     struct Switch: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pulls from another server, after a comparison of its transactions with those of the cluster.",
+            abstract: "Reads from another server, after a comparison of its transactions with those of the cluster.",
             discussion: """
                 The new server must have all transactions that Kingbus has, and none that only it has. Otherwise the command prints \
                 the difference and changes nothing, unless you accept it with --force. If the new server still receives transactions, the \
@@ -85,7 +85,7 @@ extension UpstreamCommand {
                 if let address, address == wanted, upstream.state == .running { return address }
                 guard .now < deadline else {
                     throw ClusterError(
-                        .timedOut, "the upstream was changed, but nothing is pulled yet: \(upstream.reason ?? "\(upstream.state)")",
+                        .timedOut, "the upstream was changed, but nothing is read from it yet: \(upstream.reason ?? "\(upstream.state)")",
                         hint: "kingbus-ctl status shows when it is")
                 }
                 try? await Task.sleep(for: Self.pollInterval)

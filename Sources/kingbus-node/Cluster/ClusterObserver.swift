@@ -125,9 +125,10 @@ struct ClusterObserver: Sendable {
         if space.isLow {
             alerts.append(
                 AlertAnswer(
-                    code: .diskSpace, message: "\(log.directory) has \(space.shortage)\(isLeader ? ": ingest is paused" : "")",
+                    code: .diskSpace,
+                    message: "\(log.directory) has \(space.shortage)\(isLeader ? ": reading from the upstream is paused" : "")",
                     hint: isLeader
-                        ? "Free space on that disk; ingest then continues by itself."
+                        ? "Free space on that disk; reading then continues by itself."
                         : "Free space on that disk. Once it is full, this node stores nothing more, and its replicas get nothing new."))
         }
         if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
@@ -144,8 +145,9 @@ struct ClusterObserver: Sendable {
             alerts.append(
                 AlertAnswer(
                     code: .diskSpace,
-                    message: "ingest is paused: the disks of so many members are nearly full that no majority could store more",
-                    hint: "Free space on their disks; ingest then continues by itself."))
+                    message:
+                        "reading from the upstream is paused: the disks of so many members are nearly full that no majority could store more",
+                    hint: "Free space on their disks; reading then continues by itself."))
         }
         alerts += oneWayAlerts(state)
         alerts += consumerAlerts(state)

@@ -88,7 +88,7 @@ extension ServerOverview {
         guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
         let hint =
             cluster.leader == nil || cluster.upstream.state != .running
-            ? "Commits wait until a majority of the nodes runs, and the leader pulls from it."
+            ? "Commits wait until a majority of the nodes runs, and the leader reads from it."
             : facts.isLocked
                 ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
                 : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
@@ -105,7 +105,7 @@ extension ServerOverview {
                 "\(server.name) is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
             hint: facts.semiSyncReplicas > 1
                 ? "Switch rpl_semi_sync_replica_enabled off on all other replicas of it."
-                : "Kingbus corrects this by itself while it pulls from the primary.")
+                : "Kingbus corrects this by itself while it reads from the primary.")
     }
 
     /// Why the primary would not be replaced within seconds, although a person expects that.

@@ -116,9 +116,9 @@ final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the variables;
         }
         guard wasLow != space.isLow else { return }
         if space.isLow {
-            logger.warning("\(log.directory) has \(space.shortage): ingest pauses")
+            logger.warning("\(log.directory) has \(space.shortage): reading from the upstream pauses")
         } else {
-            logger.info("\(log.directory) has \(free) bytes free again: ingest resumes")
+            logger.info("\(log.directory) has \(free) bytes free again: reading from the upstream resumes")
         }
         onChange(space.isLow)
     }

@@ -34,7 +34,7 @@ extension IntegrationTests {
             try await replica.waitToApply(held)
             #expect(try await node.report().executedGTIDSet == held)
             #expect(held != (try await primary.executedGTIDSet()))
-            #expect(node.errorLines(with: "ingest pauses").count == 1, "\(node.errors)")
+            #expect(node.errorLines(with: "reading from the upstream pauses").count == 1, "\(node.errors)")
 
             try disk.free("filler")
             let executed = try await primary.executedGTIDSet()

@@ -63,13 +63,14 @@ extension Node {
         )
         let space = diskGuard.space
         metrics.gauge("kingbus_disk_free_bytes", "Free bytes on the data directory's disk.", space.freeBytes)
-        metrics.gauge("kingbus_disk_minimum_free_bytes", "Ingest pauses while the disk has fewer free bytes.", space.minimumBytes)
+        metrics.gauge(
+            "kingbus_disk_minimum_free_bytes", "Reading from the upstream pauses while the disk has fewer free bytes.", space.minimumBytes)
     }
 
     private func writeUpstream(_ state: LogState, _ metrics: inout MetricsWriter) {
         let status = upstream.status
         let answer = UpstreamStatusAnswer(status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds)
-        metrics.gauge("kingbus_upstream_running", "1 while events are pulled from the upstream.", status.state == .running ? 1 : 0)
+        metrics.gauge("kingbus_upstream_running", "1 while events are read from the upstream.", status.state == .running ? 1 : 0)
         metrics.gauge(
             "kingbus_upstream_semi_sync", "1 if a commit that the primary reports to a client is stored on a majority of the nodes.",
             status.isSemiSync ? 1 : 0)

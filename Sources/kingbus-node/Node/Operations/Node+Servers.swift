@@ -143,7 +143,7 @@ extension ClusterSettings {
             AdminError(
                 .conflict, code: "not_trimmed", message: "'\(name)' keeps all transactions in its binary log: \(reason)")
         }
-        guard failover.openPrimary?.name != name else { throw refuse("it is the primary, and Kingbus pulls what it has in addition") }
+        guard failover.openPrimary?.name != name else { throw refuse("it is the primary, and Kingbus reads what it has in addition") }
         switch server.standing {
         case .left:
             // After a crash, MySQL rolls back what is not in its binary log, also if it has reported the commit.
