@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// Everything happens on one event loop. It does not wait for writes: a thread of the log writes to the disk, and reports what is durable. The
 /// completion of a proposal is called when the entry is durable on a quorum, and applied on this node.
-package final class Consensus: @unchecked Sendable {  // Mutable state is touched on `loop` only, which every entry point asserts or hops to.
+package final class Consensus: @unchecked Sendable {  // Only `loop` touches mutable state; entry points assert it or hop.
     /// The outcome of a proposal.
     package enum Outcome: Sendable {
         case committed
