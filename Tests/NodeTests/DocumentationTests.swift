@@ -60,15 +60,20 @@ import Testing
     @Test func `each rule of Prometheus has a section for operators, and no section is left over`() throws {
         let rules = try Self.read("packaging/prometheus/kingbus.rules.yml")
         let names = try Self.matches(#"- alert: (\w+)"#, in: rules)
-        #expect(try Self.matches(#"\n#### (Kingbus\w+)\n"#, in: Self.read("docs/operating.md")) == names)
-        #expect(try Self.matches(#"runbook: docs/operating\.md#(\w+)"#, in: rules) == Set(names.map { $0.lowercased() }))
+        #expect(try Self.matches(#"\n### (Kingbus\w+)\n"#, in: Self.read("docs/monitoring.md")) == names)
+        #expect(try Self.matches(#"runbook: docs/monitoring\.md#(\w+)"#, in: rules) == Set(names.map { $0.lowercased() }))
+    }
+
+    @Test func `the index has the headings that the rules of an older release link to`() throws {
+        let released: Set<String> = [
+            "NodeDown", "NoLeader", "NotReading", "BehindPrimary", "ReplicaBehind", "ReplicaGone", "ConsumerBehind", "DiskFillsUp",
+            "SlowDisk", "SlowCommits", "LeaderChanges", "CertificateExpires", "MixedReleases", "NeedsAttention",
+        ]
+        #expect(try Self.matches(#"\n### Kingbus(\w+)\n"#, in: Self.read("docs/operating.md")) == released)
     }
 
     @Test func `the pages for operators have every alert`() throws {
-        let alerts = Set(AlertCode.allCases.map(\.rawValue))
-        for page in ["docs/reference.md", "docs/operating.md"] {
-            #expect(try Self.missing(alerts, in: page) == [])
-        }
+        #expect(try Self.missing(Set(AlertCode.allCases.map(\.rawValue)), in: "docs/alerts.md") == [])
     }
 
     @Test(arguments: [("Sources", "docs/reference.md"), ("Tests", "docs/developing.md")])

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/operating.md has a section for each.
+# Alert rules for Prometheus. docs/monitoring.md has a section for each.
 #
 # They expect the scrape job `kingbus`, with all nodes of one cluster as its targets. For several clusters, use a job for each, and change
 # job="kingbus" to job=~"one|two".
@@ -11,7 +11,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The node {{ $labels.instance }} does not answer."
-          runbook: docs/operating.md#kingbusnodedown
+          runbook: docs/monitoring.md#kingbusnodedown
 
       - alert: KingbusNoLeader
         # The second part counts if no node answers at all.
@@ -20,7 +20,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No node leads, and nothing is stored."
-          runbook: docs/operating.md#kingbusnoleader
+          runbook: docs/monitoring.md#kingbusnoleader
 
       - alert: KingbusNotReading
         expr: max by (job) (kingbus_upstream_running) == 0
@@ -28,7 +28,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Kingbus does not read from the primary."
-          runbook: docs/operating.md#kingbusnotreading
+          runbook: docs/monitoring.md#kingbusnotreading
 
       - alert: KingbusBehindPrimary
         expr: max by (job) (kingbus_upstream_lag_seconds) > 30
@@ -36,7 +36,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Kingbus is {{ $value | humanizeDuration }} behind the primary."
-          runbook: docs/operating.md#kingbusbehindprimary
+          runbook: docs/monitoring.md#kingbusbehindprimary
 
       - alert: KingbusReplicaBehind
         expr: max by (job, user, server_uuid) (kingbus_replica_lag_seconds) > 60
@@ -44,7 +44,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is {{ $value | humanizeDuration }} behind."
-          runbook: docs/operating.md#kingbusreplicabehind
+          runbook: docs/monitoring.md#kingbusreplicabehind
 
       - alert: KingbusReplicaGone
         # A node that was started again does not remember the replicas that it had.
@@ -55,7 +55,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is not connected to any node."
-          runbook: docs/operating.md#kingbusreplicagone
+          runbook: docs/monitoring.md#kingbusreplicagone
 
       - alert: KingbusConsumerBehind
         expr: max by (job, consumer) (kingbus_consumer_held_bytes / kingbus_consumer_hold_bytes) > 0.8
@@ -63,7 +63,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The log that {{ $labels.consumer }} needs may soon be purged."
-          runbook: docs/operating.md#kingbusconsumerbehind
+          runbook: docs/monitoring.md#kingbusconsumerbehind
 
       - alert: KingbusDiskFillsUp
         expr: >-
@@ -73,7 +73,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} will soon be too full to store events."
-          runbook: docs/operating.md#kingbusdiskfillsup
+          runbook: docs/monitoring.md#kingbusdiskfillsup
 
       - alert: KingbusSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kingbus_fsync_seconds_bucket[5m]))) > 0.1
@@ -81,7 +81,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Writes of {{ $labels.instance }} to its disk take up to {{ $value | humanizeDuration }}."
-          runbook: docs/operating.md#kingbusslowdisk
+          runbook: docs/monitoring.md#kingbusslowdisk
 
       - alert: KingbusSlowCommits
         expr: histogram_quantile(0.99, sum by (job, le) (rate(kingbus_commit_seconds_bucket[5m]))) > 0.5
@@ -89,14 +89,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A majority of the nodes needs up to {{ $value | humanizeDuration }} to store events."
-          runbook: docs/operating.md#kingbusslowcommits
+          runbook: docs/monitoring.md#kingbusslowcommits
 
       - alert: KingbusLeaderChanges
         expr: round(max by (job) (increase(kingbus_leader_changes_total[1h]))) > 4
         labels: { severity: warning }
         annotations:
           summary: "The leader has changed {{ $value | humanize }} times in an hour."
-          runbook: docs/operating.md#kingbusleaderchanges
+          runbook: docs/monitoring.md#kingbusleaderchanges
 
       - alert: KingbusCertificateExpires
         # The nodes warn later about certificates that only live for days.
@@ -109,7 +109,7 @@ groups:
           summary: >-
             The certificate of --{{ $labels.option }} on {{ $labels.instance }}
             {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}.
-          runbook: docs/operating.md#kingbuscertificateexpires
+          runbook: docs/monitoring.md#kingbuscertificateexpires
 
       - alert: KingbusMixedReleases
         expr: count by (job) (count by (job, version) (kingbus_build_info)) > 1
@@ -117,7 +117,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "The nodes run different releases."
-          runbook: docs/operating.md#kingbusmixedreleases
+          runbook: docs/monitoring.md#kingbusmixedreleases
 
       - alert: KingbusNeedsAttention
         expr: max by (job, code) (kingbus_alerts) > 0
@@ -125,4 +125,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Kingbus reports {{ $labels.code }}."
-          runbook: docs/operating.md#kingbusneedsattention
+          runbook: docs/monitoring.md#kingbusneedsattention

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Every alert of the reference has a test that causes it.
+/// Every alert of the manual has a test that causes it.
 @Suite struct AlertCodeTests {
     private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent()
@@ -14,10 +14,10 @@ import Testing
     }
 
     @Test func `each alert is caused by a test`() throws {
-        let reference = try String(contentsOf: Self.root.appending(path: "docs/reference.md"), encoding: .utf8)
-        let begin = try #require(reference.firstRange(of: "\n## Alerts\n"))
-        let end = try #require(reference.firstRange(of: "\n## Metrics\n"))
-        let codes = Set(reference[begin.upperBound..<end.lowerBound].matches(of: /`([a-z_]+)`/).map { String($0.output.1) })
+        let page = try String(contentsOf: Self.root.appending(path: "docs/alerts.md"), encoding: .utf8)
+        let cells = page.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { $0.split(separator: "|")[0] }
+        let column: String = cells.joined(separator: " ")
+        let codes = Set(column.matches(of: /`([a-z_]+)`/).map { String($0.output.1) })
         #expect(codes.count > 40)
         let files = try FileManager.default.subpathsOfDirectory(atPath: Self.root.appending(path: "Tests").path(percentEncoded: false))
             .filter { $0.hasSuffix(".swift") }
