@@ -15,7 +15,7 @@ start_chain() {
     intermediate_pid=$server_pid
     local port
     for port in "$replica_port" "$intermediate_port"; do
-        wait_for "$replica_pid" 60 "a server to answer" sql_at "$port" --execute="SELECT 1"
+        wait_for_process "$replica_pid" 60 "a server to answer" sql_at "$port" --execute="SELECT 1"
         (echo "SET sql_log_bin = 0 //" && cat Benchmarks/workloads.sql) | sql_at "$port"
     done
 }

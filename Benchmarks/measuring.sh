@@ -1,12 +1,9 @@
-# What all benchmarks share. A benchmark sets $name and $usage, and its defaults of $runs and $large, before it sources this file.
+# What all benchmarks share. A benchmark sets $usage, and its defaults of $runs and $large, before it sources this file.
 # shellcheck shell=bash
 
-fail() {
-    echo "$name: $1" >&2
-    exit "${2:-1}"
-}
-note() { printf '  %s\n' "$*" >&2; }
-say() { printf '\n%s\n' "$*" >&2; }
+# shellcheck source-path=SCRIPTDIR source=../scripts/lib.sh
+. scripts/lib.sh
+progress=2
 
 # read_options OPTION…: sets $runs and $large.
 read_options() {
@@ -32,7 +29,7 @@ read_options() {
 make_folder() {
     mkdir -p .build
     [ "$(df --output=avail -k .build | tail -n 1)" -ge $(($1 << 20)) ] || fail "needs $1 GB free here"
-    folder=$(mktemp -d "$PWD/.build/$name.XXXXXX")
+    folder=$(mktemp -d "$PWD/.build/${0##*/}.XXXXXX")
     trap clean_up EXIT
     trap 'exit 130' INT
     trap 'exit 143' TERM
@@ -42,17 +39,10 @@ make_folder() {
 clean_up() {
     local status=$?
     trap - EXIT
-    [ "$status" -eq 0 ] || show_logs
+    [ "$status" -eq 0 ] || show_ends "$folder" "$folder"/*.log
     end_processes
     rm -rf "$folder"
     exit "$status"
-}
-
-show_logs() {
-    local log
-    for log in "$folder"/*.log; do
-        [ ! -s "$log" ] || { echo "-- the end of ${log##*/}" && tail -n 5 "$log"; } >&2
-    done
 }
 
 # Numbers

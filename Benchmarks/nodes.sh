@@ -22,32 +22,10 @@ end_processes() {
     done
 }
 
-accepts_at() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-
 # greets_at PORT: whether a MySQL server or a node lets clients in; a node opens its port earlier. The fifth byte is the protocol's version, 10.
 # Bash drops the zeros before it.
 greets_at() {
     (exec 3<>"/dev/tcp/127.0.0.1/$1" && IFS='' LC_ALL=C read -r -N 2 -t 10 -u 3 head && [[ $head == ?$'\n' ]]) 2>/dev/null
-}
-
-# free_port PORT: prints the first port from PORT on that is not in use.
-free_port() {
-    local port=$1
-    while accepts_at "$port"; do
-        port=$((port + 1))
-    done
-    echo "$port"
-}
-
-# wait_for PID SECONDS WHAT COMMAND…: waits until the command succeeds. Fails if the process ends or the time is over.
-wait_for() {
-    local pid=$1 end=$((SECONDS + $2)) what=$3
-    shift 3
-    until "$@" >/dev/null 2>&1; do
-        kill -0 "$pid" 2>/dev/null || fail "a process has ended while the benchmark waited for $what"
-        [ "$SECONDS" -lt "$end" ] || fail "timed out while waiting for $what"
-        pause 0.1
-    done
 }
 
 # pause SECONDS: like sleep, but without a new process.
@@ -80,7 +58,7 @@ start_primary() {
     primary_port=$(free_port 14306)
     start_server primary "$primary_port" 1 --sync-binlog=0 --innodb-flush-log-at-trx-commit=0 --innodb-buffer-pool-size=512M
     primary_pid=$server_pid
-    wait_for "$primary_pid" 60 "the primary to answer" sql --execute="SELECT 1"
+    wait_for_process "$primary_pid" 60 "the primary to answer" sql --execute="SELECT 1"
     # mysqlbinlog, the node and null-reader share one account. It has no password, so that its login needs no key exchange.
     sql <Benchmarks/workloads.sql
 }
@@ -158,7 +136,7 @@ pull_by_node() {
     seconds=$(seconds_between "$start" "$end")
     begun=$(awk '/dump begins/ { print $1; exit }' "$folder/kingbus-node.log")
     dump_seconds=$(seconds_between "$(date --date="$begun" +%s.%N)" "$end")
-    wait_for "$node_pid" 30 "the node to let clients in" greets_at "$node_port"
+    wait_for_process "$node_pid" 30 "the node to let clients in" greets_at "$node_port"
 }
 
 # has_executed: whether the node whose status is in answer has all of the primary's transactions.

@@ -94,10 +94,13 @@ run_lines() {
     at_terminal "$1" terminal <<<"$2" || status=$?
     # Without colours, and without lines that the terminal has written over.
     output=$(sed -E 's/\x1b\[[0-9;?]*[A-Za-z]//g; s/\r+$//; s/.*\r//' "$folder/terminal.output")
-    sed 's/^/      /' <<<"$output"
+    show_output
     # shellcheck disable=SC2053 # it is a pattern
     [[ $status == ${expected:-0} ]] || fail "the commands on $1 ended with exit code $status"
 }
+
+# show_output: prints what the last command printed, indented.
+show_output() { printf '      %s\n' "${output//$'\n'/$'\n'      }"; }
 
 # run_sql MACHINE PAGE HEADING [BLOCK [PATTERN]]: runs SQL statements of a page as MySQL's administrator on that machine.
 run_sql() {
@@ -111,7 +114,7 @@ run_sql() {
 run_statements() {
     note "$1 mysql> ${2//$'\n'/$'\n'"  $1     -> "}"
     output=$(sql "$1" "$2") || fail "a statement failed on $1"
-    sed 's/^/      /' <<<"$output"
+    show_output
 }
 
 # open_terminal MACHINE NAME PAGE HEADING [BLOCK [PATTERN]]: like run, for a command that runs until close_terminal NAME.

@@ -3,6 +3,7 @@
 
 # Each machine has the folder $folder/machines/NAME with its root, and a file "pid" with the id of its systemd.
 network=127.0.47 # The kernel sends packets to these addresses to no other machine, even if something here is wrong.
+# shellcheck source=/dev/null
 release=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debian=$cache/debian-$release # of the same release as this machine, for which the package was built
 declare -A number=([kb1]=1 [kb2]=2 [kb3]=3 [kb4]=4 [kb5]=5 [db1]=11 [db2]=12 [db3]=13 [db5]=15 [desk]=20)
@@ -11,6 +12,7 @@ declare -A number=([kb1]=1 [kb2]=2 [kb3]=3 [kb4]=4 [kb5]=5 [db1]=11 [db2]=12 [db
 prepare_debian() {
     local mirror name log=$cache/debian.log
     [ ! -d "$debian" ] || return 0
+    # shellcheck disable=SC2016 # expanded by apt-get
     mirror=${KINGBUS_DEBIAN_MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' "Codename: $release" 'Identifier: Packages' | head -n 1)}
     say "Unpack $release into $debian (about a minute, once)"
     rm -rf --one-file-system "$debian.tmp"
@@ -30,6 +32,7 @@ prepare_debian() {
         : >/etc/machine-id
         rm -f /etc/systemd/system/timers.target.wants/*'
     # The editor of sudoedit and systemctl edit, which writes what is in this file.
+    # shellcheck disable=SC2016 # expanded on the machine
     printf '#!/bin/sh\ncat /home/admin/next-edit >"$1"\n' >"$debian.tmp/usr/bin/editor"
     chmod +x "$debian.tmp/usr/bin/editor"
     mv -T "$debian.tmp" "$debian"

@@ -1,0 +1,75 @@
+# The part of scripts/day for docs/failover.md.
+# shellcheck shell=bash
+
+failover_part() {
+    local server options
+    say "Register the servers for a failover"
+    options=$(taken docs/failover.md "Set up" 1)
+    for server in db1 db2 db3; do
+        on "$server" sh -c 'cat >>/usr/local/server.cnf; systemctl restart mysql' <<<"$options"
+        wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
+    done
+    leave_alone db2 db3
+    run_sql db1 docs/failover.md "Set up" 2
+    echo up | write desk /home/admin/kingbus.password
+    echo down | write desk /home/admin/repl.password
+    run desk docs/failover.md "Set up" 3
+    run desk docs/failover.md "Set up" 4
+    # Clients follow what the script for ProxySQL writes there.
+    write desk /home/admin/bin/mysql <<'END'
+#!/bin/sh
+for last; do :; done
+echo "$last" | sed -n "s/.*VALUES (10, '\(.*\)', .*/\1/p" >~/primary
+END
+    on desk chmod +x /home/admin/bin/mysql
+    open_terminal desk proxy docs/failover.md "Load balancers" 2
+    follow_proxy &
+
+    say "Change the primary on request"
+    run desk docs/failover.md "Change the primary" 1
+    check_failover
+
+    say "Change it automatically"
+    run desk docs/failover.md "When the primary fails" 1
+    server=$(<"$folder/primary")
+    install_on "$server"
+    copy desk "$server" token ca.pem
+    on "$server" install -D -o mysql -m 600 /home/admin/token /etc/mysql/kingbus.token
+    on "$server" install -m 644 /home/admin/ca.pem /etc/mysql/kingbus.pem
+    taken docs/failover.md "When the former primary returns" 1 | write "$server" /home/admin/next-edit
+    with "s/^systemctl/sudo &/" inline "$server" docs/failover.md "systemctl edit mysql"
+    on "$server" systemctl kill --signal=KILL mysql
+    goes_on
+    on "$server" systemctl start mysql
+    wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
+    on "$server" journalctl --unit=mysql | grep ']: kingbus-ctl: ' || fail "kingbus-ctl has not looked at the binlog of $server"
+    check_failover
+
+    say "Copy the data of another server"
+    inline_sql "$(<"$folder/primary")" docs/failover.md "CREATE USER copy IDENTIFIED BY '…'; GRANT BACKUP_ADMIN ON *.* TO copy"
+    with "s/db2/db3/" run_sql "$server" docs/failover.md "When the former primary returns" 2
+    wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
+    with "s/db1/$server/" run desk docs/failover.md "When the former primary returns" 3
+    check_failover
+}
+
+# check_failover: like check. Kingbus may change the replication of the registered servers.
+check_failover() {
+    local server
+    goes_on
+    replicas=(db5)
+    for server in db1 db2 db3; do [ "$server" = "$(<"$folder/primary")" ] || replicas+=("$server"); done
+    leave_alone "${replicas[@]:1}"
+    check
+    run_lines desk 'kingbus-ctl servers list'
+}
+
+# follow_proxy: tells the clients of the primary that the script for ProxySQL has found.
+follow_proxy() {
+    while [ -e "$folder/writing" ]; do
+        if on desk cat /home/admin/primary >"$folder/primary.new" 2>/dev/null && [ -s "$folder/primary.new" ]; then
+            mv "$folder/primary.new" "$folder/primary"
+        fi
+        sleep 0.5
+    done
+}
