@@ -12,7 +12,6 @@ failover_part() {
     leave_alone db2 db3
     run_sql db1 docs/failover.md "Set up" 2
     echo up | write desk /home/admin/kingbus.password
-    echo down | write desk /home/admin/repl.password
     run desk docs/failover.md "Set up" 3
     run desk docs/failover.md "Set up" 4
     # Clients follow what the script for ProxySQL writes there.
@@ -46,10 +45,13 @@ END
     check_failover
 
     say "Copy the data of another server"
-    inline_sql "$(<"$folder/primary")" docs/failover.md "CREATE USER copy IDENTIFIED BY '…'; GRANT BACKUP_ADMIN ON *.* TO copy"
-    with "s/db2/db3/" run_sql "$server" docs/failover.md "When the former primary returns" 2
+    # The part purged may have created the user.
+    with 's/CREATE USER/& IF NOT EXISTS/' run_sql "$(<"$folder/primary")" docs/backup.md "A replica needs purged events" 1
+    has_all db3
+    # The options of these servers load the plugin.
+    with 's/ INSTALL PLUGIN.*//; s/db4/db3/' run_sql "$server" docs/backup.md "A replica needs purged events" 3
     wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
-    with "s/db1/$server/" run desk docs/failover.md "When the former primary returns" 3
+    with "s/db1/$server/" run desk docs/failover.md "When the former primary returns" 2
     check_failover
 }
 
