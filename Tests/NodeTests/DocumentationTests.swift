@@ -94,7 +94,8 @@ import Testing
     }
 
     @Test func `every link between pages leads to a heading that exists`() throws {
-        for page in try Self.files(in: "docs", suffix: ".md") + ["README.md"] {
+        let front = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"]
+        for page in try Self.files(in: "docs", suffix: ".md") + front {
             for link in try Self.matches(#"\]\(((?!https?:)[^)\s]*(?:\.md|#)[^)\s]*)\)"#, in: Self.read(page)) {
                 let parts = link.split(separator: "#", omittingEmptySubsequences: false)
                 let path = parts[0].isEmpty ? page : page.hasPrefix("docs/") ? "docs/\(parts[0])" : String(parts[0])
