@@ -40,17 +40,22 @@ struct SurplusUndoing {
         try session.run("SET GLOBAL offline_mode = ON")
         let parts = try UndoProgress(session: session).parts()
         let begun = parts.reduce(GTIDSet()) { $0.union($1.gtids) }
+        let known = surplus.union(begun).union(own)
         for part in parts where !part.isUndone {
             guard part.gtids.isSubset(of: surplus) else {
                 throw hold.needsCopy("the undoing of \(part.gtids) was begun there, and cannot be finished", savedAt: nil)
             }
-            try undo(part, SurplusCopy(of: part.gtids, at: target))
+            // What was written there since is a new surplus. But a person may also have let it apply transactions of the cluster.
+            let uuid = try connect().run("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
+            let copy = try SurplusCopy(of: part.gtids, at: target)
+            try check(copy, besides: known.union(executed.committed(at: uuid)), isLate: false)
+            try undo(part, copy)
         }
         if case let rest = surplus.subtracting(begun), !rest.isEmpty {
             let part = UndoProgress.Part(number: parts.count + 1, gtids: rest)
             let copy = try SurplusCopy(of: rest, at: target)
             if copy.outline.firstChange != nil {
-                try check(copy, besides: surplus.union(begun).union(own), isLate: !parts.isEmpty)
+                try check(copy, besides: known, isLate: !parts.isEmpty)
                 try undo(part, copy)
             }
         }
@@ -62,7 +67,7 @@ struct SurplusUndoing {
     /// A new session. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
     private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(at: target) }
 
-    /// Checks transactions before their undoing begins. Whatever is written after that is a new surplus, which needs a proof or a person.
+    /// Checks that nothing in the binary log forbids the undoing of some transactions.
     ///
     /// - Parameters:
     ///   - known: the transactions that may follow them in the server's binlog.
