@@ -94,6 +94,13 @@ package struct EventReader: ~Copyable {
         try fillHead()
     }
 
+    /// Loads at least the first `count` bytes of the event into ``head``, or all of a shorter one.
+    package mutating func loadHead(upTo count: Int) throws(ToolError) {
+        guard let header else { return }
+        headCount = max(headCount, min(Int(header.eventLength), count))
+        try fillHead()
+    }
+
     private mutating func fillHead() throws(ToolError) {
         guard try input.fill(atLeast: headCount) >= headCount else { throw endsInside() }
     }

@@ -97,7 +97,7 @@ struct BinlogScan: ~Copyable {
             return current
         case .query, .transactionPayload:
             guard let current, watched.contains(current) else { break }
-            try reader.loadWhole()
+            try reader.loadHead(upTo: StatementHead.eventBytes)
             if let statement = try StatementHead(of: reader.head, checksum: reader.checksum) { order.take(statement, of: current) }
         default: break
         }
