@@ -16,7 +16,7 @@ struct Attachment {
 
     /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one without working settings for that.
     var getsOnlySettings: Bool {
-        let hasSettings = replica.facts.channel.map { $0.receiverErrorCode != .accessDenied } ?? false
+        let hasSettings = replica.facts.channel.map { $0.receiverErrorCode != .accessDenied || registered?.standing == .held } ?? false
         return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
     }
 
