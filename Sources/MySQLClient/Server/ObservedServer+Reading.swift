@@ -50,10 +50,10 @@ extension ObservedServer {
     /// - Throws: ``ClientError``, with the code `server(.unknownSystemVariable)` if a plugin was removed in the meantime.
     package mutating func refresh(over connection: MySQLConnection) throws(ClientError) { try refresh(over: connection, waits: false) }
 
-    /// Takes what ``refresh(over:)`` does not ask for from a newer answer of the same server.
+    /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
         (variables, grants, binlogFilters) = (newer.variables, newer.grants, newer.binlogFilters)
-        (hasReportedWithoutACK, hasSavedSwitch) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch)
+        (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
     }
 
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
@@ -62,7 +62,7 @@ extension ObservedServer {
         if release < ServerVersion(8, 0, 11) {
             takeStatus(try connection.query("SHOW GLOBAL STATUS WHERE Variable_name IN (\(Self.list(Self.statusVariables)))"))
         } else {
-            do throws(ClientError) { try readTables(connection, select: waits ? "SELECT" : Self.timedSelect) } catch {
+            do throws(ClientError) { try readTables(connection, waits: waits) } catch {
                 guard error.code == .server(Self.timeIsOver) else { throw error }
             }
         }
@@ -112,10 +112,11 @@ extension ObservedServer {
         [$0, ReplicationWords.oldName(of: $0)]
     }
 
-    private mutating func readTables(_ connection: MySQLConnection, select: String) throws(ClientError) {
-        let values = "\(select) VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema"
+    private mutating func readTables(_ connection: MySQLConnection, waits: Bool) throws(ClientError) {
+        let values = "\(waits ? "SELECT" : Self.timedSelect) VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema"
         takeStatus(try connection.query("\(values).global_status WHERE VARIABLE_NAME IN (\(Self.list(Self.statusVariables)))"))
-        persisted = try connection.permitted("\(values).persisted_variables")?.namedValues
+        // This table looks up a privilege in spite of the time limit. So it is left out while a commit may wait for its ACK.
+        if waits || !waitsForACK || owned.isEmpty { persisted = try connection.permitted("\(values).persisted_variables")?.namedValues }
         // The statement reads and locks no row, but waits for a global read lock as every write does. The holder of such a lock is not visible
         // without performance_schema.
         do throws(ClientError) {
