@@ -2,6 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
+/// Lets an event write only after the fence. A commit that began during the fence would be held for a person.
+private let whileFenced = "FROM DUAL WHERE @@offline_mode AND NOT @@rpl_semi_sync_source_enabled"
+
 extension IntegrationTests.Failover {
     @Test("a surplus with triggers and XA statements is undone, while an event is due")
     func surplusOfEveryKind() async throws {
@@ -13,7 +16,7 @@ extension IntegrationTests.Failover {
             CREATE TABLE audit (id INT); CREATE TRIGGER note BEFORE UPDATE ON t FOR EACH ROW INSERT INTO audit VALUES (NEW.id);
             CREATE TABLE beat (id INT PRIMARY KEY AUTO_INCREMENT); CREATE TABLE keyed (id INT PRIMARY KEY, n INT);
             INSERT INTO keyed VALUES (1, 0), (2, 0), (3, 0);
-            CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO beat VALUES ();
+            CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO beat SELECT NULL \(whileFenced);
             SET GLOBAL init_connect = 'SET @own = 1'
             """)
         try await former.execute(MySQLServer.preparing("committed", "UPDATE safe.keyed SET n = 1 WHERE id = 1"))
@@ -50,7 +53,7 @@ extension IntegrationTests.LongFailover {
         try await former.execute(
             Self.trigger + """
                 REVOKE REPLICATION_APPLIER ON *.* FROM kingbus;
-                CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO audit VALUES (0)
+                CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO audit SELECT 0 \(whileFenced)
                 """)
         try await servers.leaveSurplus(["UPDATE safe.t SET n = 1"])
         try await servers.waitToHold("db1", because: "Run on the primary: GRANT REPLICATION_APPLIER ON *.* TO `kingbus`@`%`")
