@@ -60,22 +60,29 @@ extension IntegrationTests {
         /// Kills the node as planned and starts it again each time; returns how many kills were inside a big transaction.
         ///
         /// Does not kill the node while the replica receives a big XA transaction. Because of MySQL's bug 87385, that would stop the replica, as it
-        /// would with a MySQL source.
+        /// would with a MySQL source. On a busy machine the transaction can be complete before a kill, so the replica receives nothing meanwhile.
         private func carryOut(_ plan: KillPlan, on node: NodeProcess, _ primary: MySQLServer, _ replica: MySQLServer) async throws -> Int {
             var committing: Task<Void, any Error>?
             var current: BigTransaction?
             var inside = 0
+            func finishXA() async throws {
+                guard current?.isXA == true else { return }
+                try await committing?.value
+                try await replica.execute("START REPLICA IO_THREAD")
+                try await replica.waitToApply(try await primary.executedGTIDSet(), within: .seconds(300))
+                current = nil
+            }
             for moment in plan.moments {
                 var wholeBytes: UInt64?
                 switch moment {
                 case .after(let life):
-                    if current?.isXA == true {
-                        try await committing?.value
-                        try await replica.waitToApply(try await primary.executedGTIDSet(), within: .seconds(300))
-                        current = nil
-                    }
+                    try await finishXA()
                     try await Task.sleep(for: life)
                 case .inside(let transaction, let bytes):
+                    if current?.number != transaction.number {
+                        try await finishXA()
+                        if transaction.isXA { try await replica.execute("STOP REPLICA IO_THREAD") }
+                    }
                     let before = try node.segmentBytes
                     if current?.number != transaction.number {
                         current = transaction
@@ -88,8 +95,9 @@ extension IntegrationTests {
                 // On a busy machine the whole transaction may have been stored before the kill.
                 if let wholeBytes, try node.segmentBytes < wholeBytes { inside += 1 }
                 _ = try node.launch()
-                try #require(try await replica.replicationProblems() == [])
+                if current?.isXA != true { try #require(try await replica.replicationProblems() == []) }
             }
+            try await finishXA()
             try await committing?.value
             return inside
         }
