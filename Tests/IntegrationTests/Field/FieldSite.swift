@@ -129,7 +129,8 @@ final class FieldSite: Sendable {
     func clone(_ name: String, from donor: String) async throws {
         try await revive(name)
         let port = self[donor].port
-        try await run("SET GLOBAL super_read_only = OFF", on: name)
+        // A copy of the primary has its events enabled.
+        try await run("SET GLOBAL super_read_only = OFF; SET PERSIST_ONLY super_read_only = ON", on: name)
         for row in try await run("XA RECOVER", on: name) { try await run("XA ROLLBACK '\(row[3])'", on: name) }
         do {
             try await run(
