@@ -171,7 +171,6 @@ let package = Package(
         .target(name: "ToolArguments", dependencies: ["Common", argumentParser], swiftSettings: settings),
         .target(
             name: "BinlogInput", dependencies: ["Common", "Log", "MySQLClient", "ToolArguments", argumentParser], swiftSettings: settings),
-        // Names of time zones need all of Foundation, with 38 MB of ICU's data. This is a module of its own so that kingbus-ctl does not link it.
         .target(
             name: "FilterArguments", dependencies: ["BinlogInput", "Common", argumentParser], swiftSettings: settings),
         .executableTarget(

@@ -122,7 +122,7 @@ package struct FilterOptions: ParsableArguments {
             return "\(name) is \(Date(timeIntervalSince1970: Double(local / 1_000_000)).ISO8601Format())"
         }
         guard !times.isEmpty else { return nil }
-        let zone = "this machine's time zone, \(TimeZone.current.identifier)"
+        let zone = "this machine's time zone, \(Zone.systemName)"
         return "\(times.joined(separator: ", ")), because it was read in \(zone); use --time-zone for another one"
     }
 

@@ -1,5 +1,5 @@
 import Common
-import Foundation
+import FoundationEssentials
 
 /// Reads the times of `--since` and `--until`. It takes the usual forms, and refuses a text that could mean two different times.
 ///
@@ -10,14 +10,18 @@ package struct TimeText {
         package let description: String
     }
 
-    private let zone: TimeZone
+    private let zone: Zone
+    private let zoneName: String
     private let now: Date
 
     /// - Parameter timeZone: for times without a zone: a name of the time zone database, `+02:00`, or `SYSTEM` for the machine's.
     package init(timeZone: String, now: Date = Date()) throws(ParseError) {
-        guard let zone = Self.zone(timeZone.asTyped) else {
-            throw ParseError(description: "--time-zone '\(timeZone)' is not known; write it like Europe/Berlin or +02:00")
+        guard let zone = Zone(named: timeZone.asTyped) else {
+            let hasNames = FileManager.default.fileExists(atPath: Zone.database)
+            let hint = hasNames ? "write it like Europe/Berlin or +02:00" : "write it like +02:00, or install the package tzdata"
+            throw ParseError(description: "--time-zone '\(timeZone)' is not known; \(hint)")
         }
+        zoneName = if case .system = zone { Zone.systemName } else { timeZone.asTyped }
         self.now = now
         self.zone = zone
     }
@@ -96,33 +100,30 @@ package struct TimeText {
 
     private func moment(_ text: String) throws(ParseError) -> Double {
         guard let parts = Self.separated(text) ?? Self.compact(text) else { throw Self.error(text) }
-        var calendar = Calendar(identifier: .gregorian)
-        calendar.timeZone = .gmt
+        let calendar = Calendar.utc
         let wanted = parts.date
         guard let date = calendar.date(from: wanted), case let there = calendar.dateComponents([.month, .day], from: date),
             there.month == wanted.month, there.day == wanted.day, (wanted.hour ?? 0) < 24, (wanted.minute ?? 0) < 60,
             (wanted.second ?? 0) <= 60
         else { throw ParseError(description: "'\(text)' has a day or an hour that does not exist; \(Self.forms)") }
         let clock = date.timeIntervalSince1970
-        guard let name = parts.zone else { return try local(clock, text) + parts.fraction }
-        guard let zone = Self.offset(name) else { throw Self.error(text) }
-        return clock - Double(zone.secondsFromGMT()) + parts.fraction
+        guard let name = parts.zone else { return Double(try local(Int(clock), text)) + parts.fraction }
+        guard let offset = Zone.offset(name) else { throw Self.error(text) }
+        return clock - Double(offset) + parts.fraction
     }
 
     /// Converts a local time of the zone to seconds since 1970. This fails for a time that exists twice, because clocks were set back, or
     /// not at all, because clocks were set forward.
     ///
     /// - Parameter clock: the time as if it were UTC.
-    private func local(_ clock: Double, _ text: String) throws(ParseError) -> Double {
-        let day = 86400.0
-        let offsets = Set([clock - day, clock + day].map { zone.secondsFromGMT(for: Date(timeIntervalSince1970: $0)) })
-        let moments = offsets.map { clock - Double($0) }.filter {
-            Double(zone.secondsFromGMT(for: Date(timeIntervalSince1970: $0))) == clock - $0
-        }
+    private func local(_ clock: Int, _ text: String) throws(ParseError) -> Int {
+        let day = 86400
+        let offsets = Set([clock - day, clock + day].map(zone.offset))
+        let moments = offsets.map { clock - $0 }.filter { zone.offset(at: $0) == clock - $0 }
         if let moment = moments.first, moments.count == 1 { return moment }
         let fault = moments.isEmpty ? "does not exist" : "exists twice"
         throw ParseError(
-            description: "'\(text)' \(fault) in \(zone.identifier), because clocks were changed; add the offset from UTC, as in +02:00")
+            description: "'\(text)' \(fault) in \(zoneName), because clocks were changed; add the offset from UTC, as in +02:00")
     }
 
     /// `YYYY-MM-DD`, also with slashes or dots and without leading zeros. A time may follow after a space or a `T`.
@@ -163,23 +164,5 @@ package struct TimeText {
             return ParseError(description: "'\(text)' is a span of time; for a time before now, write -\(text)")
         }
         return ParseError(description: "'\(text)' is not a time; \(forms)")
-    }
-
-    // MARK: - Zones
-
-    private static func zone(_ name: String) -> TimeZone? {
-        if name.uppercased() == "SYSTEM" { return .current }
-        if let zone = offset(name) ?? TimeZone(identifier: name) { return zone }
-        let lowercase = name.lowercased().replacing(" ", with: "_")
-        return TimeZone.knownTimeZoneIdentifiers.first { $0.lowercased() == lowercase }.flatMap { TimeZone(identifier: $0) }
-    }
-
-    /// The zone of `Z`, `UTC`, `+02:00`, `-0530`, `+2:00` or `+02`.
-    private static func offset(_ text: String) -> TimeZone? {
-        if ["Z", "UTC", "GMT"].contains(text.uppercased()) { return .gmt }
-        guard let match = text.wholeMatch(of: /([+-])([0-9]{1,2}?)(?::?([0-9]{2}))?/), let hours = Int(match.2), hours <= 14,
-            case let minutes = match.3.flatMap({ Int($0) }) ?? 0, minutes < 60
-        else { return nil }
-        return TimeZone(secondsFromGMT: (match.1 == "-" ? -1 : 1) * (hours * 3600 + minutes * 60))
     }
 }

@@ -56,4 +56,40 @@ import Testing
         #expect(try microseconds("2026-11-21 13:00", zone: "europe/berlin") == microseconds("2026-11-21 12:00"))
         #expect(try microseconds("2026-11-21 07:00", zone: "-5") == microseconds("2026-11-21 12:00"))
     }
+
+    @Test(arguments: [("GMT+2", "14:00"), ("UTC-05:30", "06:30"), ("Etc/GMT+2", "10:00"), ("JST", "21:00"), ("america/new york", "07:00")])
+    func `a zone has several spellings`(zone: String, noon: String) throws {
+        #expect(try microseconds("2026-11-21 \(noon)", zone: zone) == microseconds("2026-11-21 12:00"))
+    }
+
+    @Test(arguments: ["Europe", "", "zone.tab", "../zoneinfo/Europe/Berlin", "Europe/Berlin/Mitte"])
+    func `other entries of the database are not zones`(name: String) {
+        #expect(throws: TimeText.ParseError.self) { try TimeText(timeZone: name) }
+    }
+
+    /// From 2038 on, the files have only a rule. The zones have a negative saving, a saving of 30 minutes, and changes before midnight.
+    @Test(arguments: ["Europe/Berlin", "Europe/Dublin", "Australia/Lord_Howe", "America/Nuuk", "America/Santiago", "Asia/Kolkata"])
+    func `a zone has the offsets that the C library finds`(name: String) throws {
+        let file = try #require(ZoneFile(Array(Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/\(name)")))))
+        let zdump = Process()
+        let output = Pipe()
+        zdump.executableURL = URL(filePath: "/usr/bin/zdump")
+        zdump.arguments = ["-V", "-c", "1940,2050", name]
+        zdump.standardOutput = output
+        try zdump.run()
+        let text = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
+        let changes = text.matches(of: /\s\s(\w{3} \w{3} [^=]*) UT = .* gmtoff=(-?\d+)/)
+        #expect(!changes.isEmpty)
+        let format = DateFormatter()
+        (format.dateFormat, format.locale, format.timeZone) = ("EEE MMM d HH:mm:ss yyyy", Locale(identifier: "en_US_POSIX"), .gmt)
+        for change in changes {
+            let time = try #require(format.date(from: String(change.1))).timeIntervalSince1970
+            #expect(file.offset(at: Int(time)) == Int(change.2), "\(change.1)")
+        }
+    }
+
+    @Test func `an incomplete file is not a zone`() throws {
+        let bytes = Array(try Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/Asia/Kolkata")))
+        #expect((0..<bytes.count).allSatisfy { ZoneFile(Array(bytes[..<$0])) == nil })
+    }
 }
