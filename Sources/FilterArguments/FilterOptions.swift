@@ -112,7 +112,11 @@ package struct FilterOptions: ParsableArguments {
     }
 
     /// A line for stderr if the times depend on this machine's time zone: the same command selects other transactions on another machine.
+    /// Also for an abbreviation, which the user may mean in another way.
     package var timeZoneNotice: String? {
+        if let timeZone, let name = Zone.aliases[timeZone.asTyped] {
+            return "--time-zone \(timeZone) is read as \(name); abbreviations have several meanings, so write a name like that instead"
+        }
         guard timeZone == nil else { return nil }
         let options = [("--start-datetime", startDatetime), ("--stop-datetime", stopDatetime)]
         let times = options.compactMap { name, text -> String? in

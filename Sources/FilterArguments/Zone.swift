@@ -19,8 +19,8 @@ enum Zone {
         return String(name.split(separator: "zoneinfo/").last ?? "UTC")
     }
 
-    /// Java's short names. Releases up to 0.4.0 accept them, but the database does not have them.
-    private static let aliases = [
+    /// Java's short names. Releases up to 0.4.0 accept them, but the database does not have them, and people mean other zones by some.
+    static let aliases = [
         "ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
         "AST": "America/Anchorage", "BET": "America/Sao_Paulo", "BST": "Asia/Dhaka", "CAT": "Africa/Maputo", "CNT": "America/St_Johns",
         "CST": "America/Chicago", "CTT": "Asia/Shanghai", "EAT": "Africa/Nairobi", "ECT": "Europe/Paris",

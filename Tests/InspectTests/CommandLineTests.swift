@@ -54,6 +54,7 @@ import ToolArguments
         #expect(named == [utc + 18_000_000_000, utc + 18_000_000_000])
         #expect(try FilterOptions.parse(["--start-datetime", text]).timeZoneNotice == nil || local != utc)
         #expect(try FilterOptions.parse(["--start-datetime", text, "--time-zone", "UTC"]).timeZoneNotice == nil)
+        #expect(try FilterOptions.parse(["--since", text, "--time-zone", "BST"]).timeZoneNotice?.contains("Asia/Dhaka") == true)
     }
 
     @Test("if both names of an option are used, both values count")
