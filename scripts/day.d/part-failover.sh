@@ -61,6 +61,8 @@ check_failover() {
     goes_on
     replicas=(db5)
     for server in db1 db2 db3; do [ "$server" = "$(<"$folder/primary")" ] || replicas+=("$server"); done
+    # Kingbus may still be making the former primary a replica.
+    for server in "${replicas[@]}"; do has_all "$server"; done
     leave_alone "${replicas[@]:1}"
     check
     run_lines desk 'kingbus-ctl servers list'
