@@ -27,7 +27,7 @@ public struct Credentials: Sendable {
         let variable = getenv("MYSQL_PWD") ?? getenv("KINGBUS_UPSTREAM_PASSWORD")
         try self.init(
             for: url, passwordFile: passwordFile, variable: variable.map { SecretBytes(Array(String(cString: $0).utf8)) },
-            optionFile: home.flatMap { OptionFile(path: $0 + "/.my.cnf") }, ask: asks ? PasswordInput.ask : { _ in nil })
+            optionFile: home.flatMap { OptionFile(path: $0 + "/.my.cnf", home: $0) }, ask: asks ? PasswordInput.ask : { _ in nil })
     }
 
     init(
@@ -39,7 +39,8 @@ public struct Credentials: Sendable {
         if url.user.isEmpty {
             guard let user = optionFile?.user, !user.isEmpty else {
                 throw ClientError(
-                    .refused(.accessDenied), at: endpoint, "there is no user name for the login",
+                    .refused(.accessDenied), at: endpoint,
+                    (["there is no user name for the login"] + (optionFile?.problems ?? [])).joined(separator: "; "),
                     hint: "write mysql://user@host:port, or user=… below [client] in ~/.my.cnf")
             }
             self.url.user = user
@@ -53,10 +54,19 @@ public struct Credentials: Sendable {
             warning = "a password in a URL can be seen by others; use --password-file, MYSQL_PWD or ~/.my.cnf"
         } else if let variable {
             password = variable
-        } else if let optionFile, let password = optionFile.password, optionFile.user ?? self.url.user == self.url.user {
-            self.password = password
         } else {
-            password = ask("Password of \(self.url.user) at \(endpoint): ")
+            let isOwn = optionFile?.user ?? self.url.user == self.url.user
+            password = (isOwn ? optionFile?.password : nil) ?? ask("Password of \(self.url.user) at \(endpoint): ")
+            // Otherwise the user only sees that the server denies the access.
+            var problems = optionFile?.problems ?? []
+            if password == nil, let optionFile {
+                if optionFile.password != nil {
+                    problems.append("the password in ~/.my.cnf is not used, because it is for the user \(optionFile.user ?? "")".onOneLine)
+                } else if let group = optionFile.otherGroup {
+                    problems.append("the password below [\(group)] in ~/.my.cnf is not used; write it below [client]")
+                }
+            }
+            if !problems.isEmpty { warning = problems.joined(separator: "; ") }
         }
     }
 }

@@ -1,55 +1,144 @@
 import Common
 import Glibc
 
-/// The login in a user's option file: `user` and `password` of the group `[client]` in `~/.my.cnf`.
+/// The login in a user's option file: `user` and `password` of the group `[client]` in `~/.my.cnf` and in the files that it includes.
 ///
-/// Format: "Using Option Files" in the MySQL manual. `!include` is not followed.
+/// Format: "Using Option Files" in the MySQL manual, and `search_default_file_with_ext` in MySQL's `my_default.cc`. If MySQL's clients
+/// would stop at a line, this type notes a problem and reads on.
 struct OptionFile {
     private static let maxBytes = 1 << 20
+    /// The same limit as in MySQL's clients.
+    private static let maxIncludeDepth = 10
     private static let group = "client"
 
-    var user: String?
-    var password: SecretBytes?
+    private(set) var user: String?
+    private(set) var password: SecretBytes?
+    /// The first other group with a password; nil if there is none.
+    private(set) var otherGroup: String?
+    /// Why files or lines were skipped. The texts do not quote lines, which may have passwords.
+    private(set) var problems: [String] = []
 
-    /// Nil if the file does not exist, cannot be read, or can be written by everyone: MySQL's clients ignore such a file, too.
-    init?(path: String) {
-        guard let stream = fopen(path, "re") else { return nil }
-        defer { fclose(stream) }
-        var status = stat()
-        guard fstat(fileno(stream), &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & S_IWOTH == 0,
-            status.st_size <= Self.maxBytes
-        else { return nil }
-        var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
-        defer { explicit_bzero(&bytes, bytes.count) }
-        let count = fread(&bytes, 1, bytes.count, stream)
-        var text = SavedText.utf8(bytes[..<count])
-        defer { explicit_bzero(&text, text.count) }
-        self.init(parsing: text[...])
+    /// The folder that `~` stands for.
+    private let home: String
+    /// The files that are being read, from the first to the one that was included last.
+    private var openPaths: [String] = []
+
+    /// Nil if the file does not exist.
+    init?(path: String, home: String = "") {
+        guard access(path, F_OK) == 0 else { return nil }
+        self.home = home
+        read(path)
     }
 
     init(parsing text: ArraySlice<UInt8>) {
-        var isClient = false
-        for line in text.split(whereSeparator: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }) {
-            let line = Self.trimmed(line)
-            guard let first = line.first, first != UInt8(ascii: "#"), first != UInt8(ascii: ";") else { continue }
-            if first == UInt8(ascii: "[") {
-                isClient = line.elementsEqual("[\(Self.group)]".utf8)
-                continue
-            }
-            guard isClient, let equals = line.firstIndex(of: UInt8(ascii: "=")) else { continue }
-            let value = Self.value(Self.trimmed(line[(equals + 1)...]))
-            switch String(decoding: Self.trimmed(line[..<equals]), as: UTF8.self) {
-            case "user": user = String(decoding: value, as: UTF8.self)
-            case "password": password = SecretBytes(value)
-            default: break
+        home = ""
+        parse(text, of: "")
+    }
+
+    // MARK: - Files
+
+    private mutating func read(_ path: String) {
+        guard !openPaths.contains(path), openPaths.count <= Self.maxIncludeDepth else {
+            return skip(path, "files include each other")
+        }
+        // Without O_NONBLOCK, a named pipe would make this wait.
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        guard descriptor >= 0 else { return skip(path, String(cString: strerror(errno))) }
+        defer { close(descriptor) }
+        var status = stat()
+        // A link to /dev/null is a common way to have no options.
+        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT != S_IFCHR else { return }
+        guard status.st_mode & S_IFMT == S_IFREG else { return skip(path, "it is not an ordinary file") }
+        guard status.st_mode & S_IWOTH == 0 else { return skip(path, "everyone may write it; run chmod 600 \(path)") }
+        guard status.st_size <= Self.maxBytes else { return skip(path, "it is larger than \(Self.maxBytes >> 20) MiB") }
+        var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
+        defer { explicit_bzero(&bytes, bytes.count) }
+        let count = Glibc.read(descriptor, &bytes, bytes.count)
+        guard count >= 0 else { return skip(path, String(cString: strerror(errno))) }
+        var text = SavedText.utf8(bytes[..<count])
+        defer { explicit_bzero(&text, text.count) }
+        openPaths.append(path)
+        parse(text[...], of: path)
+        openPaths.removeLast()
+    }
+
+    /// Reads the files of a folder whose names end in `.cnf`, in the order of their names.
+    private mutating func read(folder: String) {
+        guard let stream = opendir(folder) else { return skip(folder, String(cString: strerror(errno))) }
+        var names: [String] = []
+        while let entry = readdir(stream) {
+            let name = UnsafeRawPointer(entry) + (MemoryLayout<dirent>.offset(of: \.d_name) ?? 0)
+            names.append(String(cString: name.assumingMemoryBound(to: CChar.self)))
+        }
+        closedir(stream)
+        openPaths.append(folder)
+        for name in names.filter({ $0.hasSuffix(".cnf") }).sorted() { read(folder + (folder.hasSuffix("/") ? "" : "/") + name) }
+        openPaths.removeLast()
+    }
+
+    private mutating func skip(_ place: String, _ reason: String) {
+        let problem = "\(place) is not read: \(reason)".onOneLine
+        if !problems.contains(problem) { problems.append(problem) }
+    }
+
+    // MARK: - Lines
+
+    private mutating func parse(_ text: ArraySlice<UInt8>, of path: String) {
+        // An included file does not inherit the group, and does not change it.
+        var group: String?
+        for (index, whole) in text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated() {
+            for line in whole.split(separator: UInt8(ascii: "\r")).map(Self.trimmed) {
+                guard let first = line.first, first != UInt8(ascii: "#"), first != UInt8(ascii: ";") else { continue }
+                if first == UInt8(ascii: "!") {
+                    include(Self.trimmed(Self.withoutComment(line.dropFirst())))
+                } else if first == UInt8(ascii: "[") {
+                    let end = line.firstIndex(of: UInt8(ascii: "]"))
+                    if end == nil { skip("the group at line \(index + 1) of \(path)", "its name does not end with ]") }
+                    // MySQL's clients ignore spaces after the name, but not before it.
+                    group =
+                        end.map { String(decoding: line[line.startIndex + 1..<Self.trimmed(line[..<$0]).endIndex], as: UTF8.self) } ?? ""
+                } else if let group {
+                    take(line, of: group)
+                } else {
+                    skip("the beginning of \(path)", "write [client] before the options")
+                }
             }
         }
     }
 
+    /// Takes a line after its `!`. MySQL's clients ignore other words than `include` and `includedir`.
+    private mutating func include(_ line: ArraySlice<UInt8>) {
+        let word = line.prefix { !Self.isSpace($0) }
+        var path = String(decoding: Self.trimmed(line[word.endIndex...]), as: UTF8.self)
+        guard !path.isEmpty else { return }
+        if path.hasPrefix("~/") { path = home + path.dropFirst() }
+        if word.elementsEqual("include".utf8) { read(path) }
+        if word.elementsEqual("includedir".utf8) {
+            if openPaths.contains(path) { skip(path, "files include each other") } else { read(folder: path) }
+        }
+    }
+
+    private mutating func take(_ line: ArraySlice<UInt8>, of group: String) {
+        let equals = Self.withoutComment(line).firstIndex(of: UInt8(ascii: "="))
+        let name = String(decoding: Self.trimmed(equals.map { line[..<$0] } ?? Self.withoutComment(line)), as: UTF8.self).lowercased()
+        let option = name.hasPrefix("loose-") || name.hasPrefix("loose_") ? name.dropFirst("loose-".count) : name[...]
+        let isPassword = option == "password" || option == "password1"
+        guard group.lowercased() == Self.group else {
+            if isPassword, equals != nil, otherGroup == nil, !group.isEmpty { otherGroup = group.onOneLine }
+            return
+        }
+        var value = equals.map { Self.value(Self.trimmed(line[($0 + 1)...])) } ?? []
+        defer { explicit_bzero(&value, value.count) }
+        if option == "user", equals != nil { user = String(decoding: value, as: UTF8.self) }
+        // Without a value, the client asks for the password.
+        if isPassword { password = equals == nil ? nil : SecretBytes(value) }
+    }
+
+    private static func isSpace(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || (0x09...0x0d).contains(byte) }
+
     private static func trimmed(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-        let isBlank = { (byte: UInt8) in byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
-        let start = text.firstIndex { !isBlank($0) } ?? text.endIndex
-        let end = text.lastIndex { !isBlank($0) }.map { $0 + 1 } ?? start
+        let start = text.firstIndex { !isSpace($0) } ?? text.endIndex
+        let end = text.lastIndex { !isSpace($0) }.map { $0 + 1 } ?? start
         return text[start..<max(start, end)]
     }
 

@@ -1,5 +1,6 @@
 import Common
 import Foundation
+import TestSupport
 import Testing
 
 @testable import MySQLClient
@@ -86,6 +87,48 @@ import Testing
 }
 
 @Suite struct OptionFileTests {
+    private static func credentials(_ path: String, home: String = "") throws -> Credentials {
+        try Credentials(
+            for: MySQLURL(parsing: "mysql://bob@db1"), passwordFile: nil, variable: nil, optionFile: OptionFile(path: path, home: home),
+            ask: { _ in nil })
+    }
+
+    /// The results are those of `mysql --print-defaults`, of MySQL 5.7 and 9.7.
+    @Test(
+        "groups, options and included files are read as by mysql",
+        arguments: [
+            ("[client] # for scripts\npassword=a", "a"), ("[Client]\npassword=a", "a"), ("[client ]\nloose-password=\u{c}a", "a"),
+            ("[client]\npassword=a\npassword", nil), ("[client]\npassword=a\n! include ~/d/2.cnf ", "two"),
+            ("!includedir ~/d", "two"), ("[client]\n!include ~/d/3.cnf\npassword=a", "a"), ("!other ~/d/2.cnf", nil),
+        ] as [(String, String?)])
+    func forms(text: String, password: String?) throws {
+        let folder = try TemporaryFolder()
+        try FileManager.default.createDirectory(atPath: folder.path("d"), withIntermediateDirectories: false)
+        for (name, text) in [
+            ("2.cnf", "[client]\npassword=two"), ("1.cnf", "[client]\npassword=one"), ("3.cnf", "[mysqld]\nport=1"),
+            ("4.old", "[client]\npassword=old"),
+        ] { _ = try folder.write(Array(text.utf8), "d/\(name)") }
+        let credentials = try Self.credentials(folder.write(Array(text.utf8), ".my.cnf"), home: folder.path(""))
+        #expect(credentials.password == password.map { SecretBytes(Array($0.utf8)) } && credentials.warning == nil)
+    }
+
+    @Test(
+        "there is a warning if the password of the file is not used",
+        arguments: [
+            ("[client]\npassword=secret", 0o666, "everyone may write it"), ("password=secret", 0o600, "write [client] before the options"),
+            ("\n[client\npassword=secret", 0o600, "the group at line 2 of"), ("[mysql]\npassword=secret", 0o600, "below [mysql]"),
+            ("[ client ]\npassword=secret", 0o600, "below [ client]"), ("[client]\nuser=al\npassword=secret", 0o600, "for the user al"),
+            ("!include ~/gone.cnf", 0o600, "gone.cnf is not read: No such file"), ("!include ~/.my.cnf", 0o600, "files include each other"),
+        ] as [(String, mode_t, String)])
+    func unused(text: String, mode: mode_t, warning: String) throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write(Array(text.utf8), ".my.cnf")
+        #expect(chmod(path, mode) == 0)
+        let credentials = try Self.credentials(path, home: String(path.dropLast("/.my.cnf".count)))
+        #expect(credentials.password == nil)
+        #expect(credentials.warning?.contains(warning) == true && credentials.warning?.contains("secret") == false)
+    }
+
     @Test("an option file may be saved by Windows")
     func encodings() throws {
         let path = FileManager.default.temporaryDirectory.appending(path: "kingbus-options-\(UUID().uuidString).cnf")
