@@ -1,4 +1,5 @@
 import Common
+import TestSupport
 import Testing
 
 @testable import binlog_inspect
@@ -31,12 +32,29 @@ import Testing
         #expect(text { $0.append(signed: Int64.min) } == "-9223372036854775808")
     }
 
+    @Test(
+        "characters that control a terminal are escaped in values, also between two parts of a long one",
+        arguments: [0, 5, (16 << 10) - 2, (16 << 10) - 1], [PrintOptions.Format.text, .json])
+    func controls(padding: Int, format: PrintOptions.Format) throws {
+        let pad = String(repeating: "x", count: padding)
+        var file = ScriptedFile()
+        file.query("BEGIN")
+        file.table(name: "t\u{202e}")
+        file.insert([Array("\(pad)\u{202e}§\u{9b}‰\u{2069}".utf8)])
+        file.commit()
+        let folder = try TemporaryFolder()
+        let output = try Inspected([folder.write(file.bytes)], InspectOptions(print: PrintOptions(format: format))).lines.joined()
+        #expect(output.contains(pad + #"\u202e§\u009b‰\u2069"#))
+        #expect(!output.unicodeScalars.contains("\u{202e}"))
+    }
+
     @Test("a statement is printed on one line, cut between characters, without control characters")
     func excerpts() {
         #expect(excerpt(Array("  SELECT\n\t 1 ".utf8)) == "SELECT 1")
         #expect(excerpt(Array("añb€c😀d".utf8), 4) == "añb€…")
         #expect(excerpt(Array("añb€".utf8), 4) == "añb€")
-        #expect(excerpt([0x61, 0x1b, 0x5b, 0x62, 0x7f, 0xc2, 0x9b]) == "a?[b???")
+        #expect(excerpt([0x61, 0x1b, 0x5b, 0x62, 0x7f, 0xc2, 0x9b]) == "a?[b??")
+        #expect(excerpt(Array("a\u{202e}b\u{2066}c§‰".utf8)) == "a?b?c§‰")
         #expect(excerpt([0xff, 0x61, 0xe2, 0x82, 0x62, 0xed, 0xa0, 0x80, 0xf0, 0x9f, 0x98]) == "?a??b??????")
     }
 }

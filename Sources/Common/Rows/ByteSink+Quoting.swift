@@ -1,4 +1,5 @@
-/// How text is quoted. Eight bytes are checked at a time, and bytes that need no escape are copied.
+/// How text is quoted. Eight bytes are checked at a time, and bytes that need no escape are copied. Control characters beyond ASCII are
+/// written as `\u202e`.
 enum Quoting {
     /// Single quotes. Quotes, backslashes and control characters in the text are escaped with a backslash.
     case text
@@ -43,7 +44,7 @@ extension ByteSink {
         text.withUTF8 { append(UnsafeRawBufferPointer($0), quoting: .json) }
     }
 
-    /// Appends text between quotes. Bytes from 0x80 on are copied.
+    /// Appends text between quotes. Bytes from 0x80 on are not checked.
     @inline(__always)
     mutating func append(_ bytes: UnsafeRawBufferPointer, quoting: Quoting) {
         append(quoting.quote)
@@ -53,7 +54,14 @@ extension ByteSink {
 
     /// Appends the escaped text without the quotes around it.
     mutating func append(escaping bytes: UnsafeRawBufferPointer, quoting: Quoting) {
-        inParts(bytes) { sink, part in _ = sink.escape(part, quoting, beyondASCII: .isCopied) }
+        var start = 0
+        while start < bytes.count {
+            var end = min(bytes.count, start + Self.partBytes)
+            // A control character is only found if all of its bytes are in one part.
+            for _ in 0..<2 where end < bytes.count && bytes[end] & 0xc0 == 0x80 { end += 1 }
+            _ = escape(UnsafeRawBufferPointer(rebasing: bytes[start..<end]), quoting, beyondASCII: .isCopied)
+            start = end
+        }
     }
 
     /// Appends text between quotes if it is ASCII or, with `isUTF8`, well-formed UTF-8. Otherwise returns false and appends nothing.
@@ -87,7 +95,10 @@ extension ByteSink {
         guard let source = bytes.baseAddress else { return true }
         var target = reserve(bytes.count &* Self.escapeBytes &+ 8)
         let quote = quoting.quote
-        let stops = beyondASCII == .isCopied ? 0 : highBits
+        // All control characters beyond ASCII begin with 0xc2 or 0xe2, which differ in one bit.
+        @inline(__always) func stops(_ word: UInt64) -> UInt64 {
+            beyondASCII == .isCopied ? matches(word | ones &* 0x20, 0xe2) : word & highBits
+        }
         var offset = 0
         while offset < bytes.count {
             let left = bytes.count &- offset
@@ -95,10 +106,10 @@ extension ByteSink {
             var found: UInt64
             if left >= 8 {
                 word = UInt64(littleEndian: source.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-                found = special(word, quote) | word & stops
+                found = special(word, quote) | stops(word)
             } else {
                 word = littleEndian(source + offset, below8: left)
-                found = (special(word, quote) | word & stops) & ~(UInt64.max &<< UInt64(truncatingIfNeeded: 8 &* left))
+                found = (special(word, quote) | stops(word)) & ~(UInt64.max &<< UInt64(truncatingIfNeeded: 8 &* left))
             }
             target.storeBytes(of: word.littleEndian, as: UInt64.self)
             if found == 0 {
@@ -113,9 +124,13 @@ extension ByteSink {
             if byte < 0x80 {
                 target = escape(byte, quoting, at: target)
                 offset &+= 1
+            } else if beyondASCII == .isRefused {
+                return false
+            } else if quoting != .sql, let (scalar, length) = control(in: bytes, at: offset) {
+                target = escape(scalar: scalar, at: target)
+                offset &+= length
             } else {
-                guard beyondASCII == .isChecked else { return false }
-                let length = utf8SequenceLength(bytes, at: offset)
+                let length = beyondASCII == .isCopied ? 1 : utf8SequenceLength(bytes, at: offset)
                 guard length > 0 else { return false }
                 for index in 0..<length {
                     target.storeBytes(of: source.load(fromByteOffset: offset &+ index, as: UInt8.self), toByteOffset: index, as: UInt8.self)
@@ -126,6 +141,16 @@ extension ByteSink {
         }
         advance(to: target)
         return true
+    }
+
+    /// Writes a character below U+10000 as `\u` and four digits, and returns where the next goes.
+    private func escape(scalar: UInt32, at start: UnsafeMutableRawPointer) -> UnsafeMutableRawPointer {
+        start.storeBytes(of: UInt8(ascii: "\\"), as: UInt8.self)
+        start.storeBytes(of: UInt8(ascii: "u"), toByteOffset: 1, as: UInt8.self)
+        for index in 0..<4 {
+            start.storeBytes(of: hexDigit(UInt8(scalar >> UInt32(12 - 4 * index) & 15)), toByteOffset: 2 + index, as: UInt8.self)
+        }
+        return start + Self.escapeBytes
     }
 
     /// Writes one escaped byte and returns where the next goes.

@@ -141,7 +141,7 @@ extension ByteSink {
     private mutating func append(characterOf text: RawSpan, at index: Int) -> Int {
         let byte = text.byte(at: index)
         let length = byte < 0x80 ? 1 : text.scalarLength(at: index)
-        if byte < 0x20 || byte == 0x7f || length == 0 {
+        if byte < 0x20 || byte == 0x7f || length == 0 || length > 1 && text.withUnsafeBytes({ control(in: $0, at: index) != nil }) {
             append(UInt8(ascii: "?"))
         } else {
             append(text.extracting(index..<index + length))
@@ -169,7 +169,7 @@ struct TimeWriter: ~Copyable {
 }
 
 extension RawSpan {
-    /// The length of the character beyond ASCII at `index`; 0 if there is none, or if it is one of the control characters up to U+009F.
+    /// The length of the character beyond ASCII at `index`; 0 if there is none.
     fileprivate func scalarLength(at index: Int) -> Int {
         let first = byte(at: index)
         let length =
@@ -183,7 +183,6 @@ extension RawSpan {
         for following in index + 1..<index + length where byte(at: following) & 0xc0 != 0x80 { return 0 }
         let second = byte(at: index + 1)
         switch first {
-        case 0xc2 where second < 0xa0: return 0
         case 0xe0 where second < 0xa0, 0xed where second > 0x9f, 0xf0 where second < 0x90, 0xf4 where second > 0x8f: return 0
         default: return length
         }
