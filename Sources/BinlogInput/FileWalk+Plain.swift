@@ -101,6 +101,7 @@ extension FileWalk {
     package mutating func finish(_ transaction: PlainTransaction) throws(ToolError) {
         try reader.pass(ahead: transaction.byteCount)
         eventCount += transaction.eventCount
+        relay.passTransaction()
         endTransaction()
     }
 

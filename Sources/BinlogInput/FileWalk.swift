@@ -49,6 +49,12 @@ package struct FileWalk: ~Copyable {
     package private(set) var isUncommitted = false
 
     private var boundary = TransactionBoundary()
+    var relay = RelayLogState()
+    /// Whether the current event belongs to a transaction that begins in a relay log which was not read. ``advance(_:)`` returns `outside`
+    /// for such an event.
+    package private(set) var lacksBeginning = false
+    /// Whether the open transaction continues with the current event, after a FORMAT_DESCRIPTION of a relay log.
+    package private(set) var resumes = false
     /// The bytes of the last BEGIN event after its thread id and execution time, for ``plainTransaction(maxBytes:)``.
     var lastBegin: [UInt8] = []
     /// Whether a transaction has begun and not ended.
@@ -61,11 +67,40 @@ package struct FileWalk: ~Copyable {
     private var unknownType: UInt8?
     private var toldTypes: Set<UInt8> = []
 
-    /// - Parameter progress: shared by the files of a log.
-    package init(reader: consuming EventReader, bounds: LogBounds?, progress: EntryProgress = EntryProgress()) {
+    /// - Parameters:
+    ///   - progress: shared by the files of a log.
+    ///   - split: the ``splitTransaction`` of the file before.
+    package init(
+        reader: consuming EventReader, bounds: LogBounds?, progress: EntryProgress = EntryProgress(),
+        continuing split: SplitTransaction? = nil
+    ) {
+        let path = reader.path
         self.reader = reader
         self.bounds = bounds
         self.progress = progress
+        guard let split else { return }
+        boundary = split.boundary
+        relay = split.relay
+        transaction = split.head
+        isWanted = split.isWanted
+        isInTransaction = true
+        relay.begin(path)
+    }
+
+    /// A transaction that is open at the end of a relay log. It may continue in the next one: see ``RelayLogState``.
+    package struct SplitTransaction {
+        fileprivate let boundary: TransactionBoundary
+        fileprivate let relay: RelayLogState
+        package let head: TransactionHead?
+        fileprivate let isWanted: Bool
+        /// Its name for messages.
+        package let name: String
+    }
+
+    /// At the end of the file: the transaction that may continue in the next file; nil if there is none.
+    package var splitTransaction: SplitTransaction? {
+        guard relay.isRelayLog, let name = openTransaction else { return nil }
+        return SplitTransaction(boundary: boundary, relay: relay, head: transaction, isWanted: isWanted, name: name)
     }
 
     /// The role of an event in the file.
@@ -123,6 +158,7 @@ package struct FileWalk: ~Copyable {
         let description = try FormatDescriptionEvent(decoding: reader.head)
         reader.adopt(description)
         self.description = description
+        relay.take(description, header, isFirst: eventCount == 1)
         if eventCount == 1 {
             let end = UInt32(truncatingIfNeeded: reader.offset + UInt64(header.eventLength))
             hasOwnPositions = header.endPosition == end && !header.flags.contains(.relayLog)
@@ -173,6 +209,7 @@ package struct FileWalk: ~Copyable {
         // An abort entry has ended the transaction already. The events in its payload do the same for tools that do not know log entries.
         if isBehindEntry, entry?.header.kind == .abort { return .outside }
         defer { isInTransaction = boundary.isOpen }
+        if relay.isRelayLog, try !isOfKnownTransaction(header) { return .outside }
         do throws(CodecError) {
             let action = try boundary.consume(header, head: reader.head, checksum: reader.checksum)
             guard action == .aborts else { return action }
@@ -184,6 +221,21 @@ package struct FileWalk: ~Copyable {
             if toldTypes.insert(header.type.rawValue).inserted { unknownType = header.type.rawValue }
             return boundary.isOpen ? .continues : .outside
         }
+    }
+
+    /// Takes an event of a relay log.
+    ///
+    /// - Returns: Whether the boundary must take it.
+    private mutating func isOfKnownTransaction(_ header: EventHeader) throws(CodecError) -> Bool {
+        var role = try relay.role(of: header, head: reader.head, checksum: reader.checksum, after: boundary)
+        if role == .interrupts {
+            unfinished = openTransaction
+            boundary.reset()
+            role = try relay.role(of: header, head: reader.head, checksum: reader.checksum, after: boundary)
+        }
+        lacksBeginning = role == .lacksBeginning
+        resumes = role == .resumes
+        return role == .usual || role == .resumes
     }
 
     /// The transaction that begins with the current event; nil if none does.
@@ -214,8 +266,8 @@ package struct FileWalk: ~Copyable {
         return transaction?.name.map { "transaction \($0)" } ?? "a transaction without a GTID"
     }
 
-    /// Whether ``takeUnfinished()`` or ``takeUnknownType()`` have something new to return.
-    package var hasNews: Bool { unfinished != nil || unknownType != nil }
+    /// Whether ``takeUnfinished()`` or ``takeUnknownType()`` have something new to return, or ``resumes`` or ``lacksBeginning`` is true.
+    package var hasNews: Bool { unfinished != nil || unknownType != nil || resumes || lacksBeginning }
 
     /// Returns the name of a transaction that never ended, because an abort entry, another transaction or a FORMAT_DESCRIPTION followed it.
     /// Each name is returned once.

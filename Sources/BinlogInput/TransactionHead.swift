@@ -11,7 +11,7 @@ package struct TransactionHead {
     package let header: EventHeader
 
     /// - Parameter commitTime: nil if only the seconds in the header are known.
-    init(_ header: EventHeader, gtid: GTID? = nil, mariaDBGTID: MariaDBGTID? = nil, commitTime: UInt64? = nil) {
+    package init(_ header: EventHeader, gtid: GTID? = nil, mariaDBGTID: MariaDBGTID? = nil, commitTime: UInt64? = nil) {
         self.gtid = gtid
         self.mariaDBGTID = mariaDBGTID
         self.commitTime = commitTime ?? UInt64(header.timestamp) * 1_000_000

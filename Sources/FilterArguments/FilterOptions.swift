@@ -185,6 +185,8 @@ package struct FilterOptions: ParsableArguments {
             }
             filter.changes.insert(kind)
         }
+        // An empty variable in a script must not select all kinds.
+        guard type.isEmpty || !filter.changes.isEmpty else { throw ValidationError("--type is empty; name one of \(Self.kinds)") }
         filter.conditions = try conditions.map { text in
             do { return try RowCondition(parsing: text) } catch { throw ValidationError("--where \(error)") }
         }

@@ -62,12 +62,18 @@ struct Inspection: ~Copyable {
     private var isIncluded = false
     /// Whether the open transaction is selected, but all of its events up to now are before the part of the file that is printed.
     private var isCutOff = false
+    /// The transaction that was open at the end of the last file, if that was a relay log.
+    private var split: FileWalk.SplitTransaction?
+    /// Whether it was noted that the current file has events of a transaction whose beginning was not read.
+    private var hasNotedRest = false
+    private var matches: TransactionMatches
 
     init(_ options: InspectOptions, output: ResultFile) {
         self.options = options
         self.output = output
         writer = WorkWriter(options, output: output)
         check = options.verify ? InputCheck() : nil
+        matches = TransactionMatches(options.filter)
         takesAll = options.filter.isEmpty && options.print.format != .summary
     }
 
@@ -83,6 +89,10 @@ struct Inspection: ~Copyable {
                 do throws(ToolError) { try inspect(input, follows: options.follows && isLast) } catch {
                     guard error.code == .interrupted else { throw error }
                 }
+            }
+            if let split, !writer.isDone {
+                writer.abandon()
+                note(.unfinished, "the file ends inside \(split.name)", gtid: split.head?.name)
             }
             if uncommittedCount > 0 { note(.uncommitted, "transactions that are not committed: \(uncommittedCount)") }
             for gaps in check?.gaps ?? [] { note(.gtidGap, gaps) }
@@ -102,11 +112,16 @@ struct Inspection: ~Copyable {
         // An error of the printing threads comes first: they print events from before the one that ended the reading.
         if let failure = end.failure ?? failure { throw failure }
         // If --limit ended the printing, not everything was read.
-        if end.isComplete { try reportFilter() }
+        if end.isComplete { try reportFilter(inputs) }
     }
 
-    /// Reports the names in the filter that match nothing.
-    private func reportFilter() throws(ToolError) {
+    /// Reports the parts of the filters that match nothing.
+    private func reportFilter(_ inputs: [String]) throws(ToolError) {
+        let hasServer = inputs.contains { InputKind(of: $0) == .server }
+        // GTIDs of the other kind of server were reported at once.
+        if misfits.isEmpty {
+            for note in matches.notes(hasReadAll: options.stopPosition == nil, hasReadExcluded: !hasServer) { options.logLine(note) }
+        }
         let rows = options.print.rows
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
         for note in rows.sightings.notes(on: rows, tableOption: options.print.format == .history ? "--history" : "--table") {
@@ -160,17 +175,21 @@ struct Inspection: ~Copyable {
         var input = try file.open()
         input.meter = options.meter
         let reader = try EventReader(input, verifier: check?.verifier, isSegment: file.bounds != nil)
-        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress)
+        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress, continuing: split)
         defer { check?.end(walk.reader) }
-        writer.isOpen = false
-        writer.forgetTransaction()
-        isCutOff = false
+        if split == nil {
+            writer.isOpen = false
+            writer.forgetTransaction()
+            isCutOff = false
+        }
+        split = nil
+        hasNotedRest = false
         if options.print.format == .text, !hasHeading { writer.addComment("\(EventText.heading)") }
         hasHeading = true
         let part = nextPart
         nextPart = Part()
         let place = definitions?.place(of: file.path) ?? .end
-        writer.enter(InspectedFile(path: file.path, input: file.argument, place: place))
+        writer.enter(InspectedFile(path: file.path, input: file.argument, place: place), isInside: writer.isOpen)
         if options.filter.wantsOthers || options.verify { writer.addComment("# \(file.path == "-" ? "stdin" : file.path)\n") }
         do throws(ToolError) {
             guard try read(&walk, file, part) else { return false }
@@ -183,7 +202,7 @@ struct Inspection: ~Copyable {
             if error.code == .interrupted, writer.isOpen { noteUnfinished("the reading was ended inside a transaction", walk) }
             throw error
         }
-        writer.isOpen = false
+        if split == nil { writer.isOpen = false }
         return part.stop == nil
     }
 
@@ -224,7 +243,8 @@ struct Inspection: ~Copyable {
         let file = writer.file
         writer.enter(
             InspectedFile(
-                path: file.path, input: file.input, place: file.place, description: walk.description, checksum: walk.reader.checksum))
+                path: file.path, input: file.input, place: file.place, description: walk.description, checksum: walk.reader.checksum),
+            isInside: walk.isInTransaction && walk.isWanted)
         // GTIDs of the other kind of server match nothing. That is reported once.
         let version = ServerVersion(parsing: walk.description?.serverVersion ?? "")
         guard let text = options.filter.misfit(isMariaDB: version.isMariaDB), misfits.insert(text).inserted else { return }
@@ -259,7 +279,8 @@ struct Inspection: ~Copyable {
             throw walk.reader.damage("the file ends inside entry \(entry.header.index)")
         }
         if walk.eventCount == 0 { throw walk.reader.damage("the file ends before its FORMAT_DESCRIPTION event") }
-        if let unfinished = walk.openTransaction { noteUnfinished("the file ends inside \(unfinished)", walk) }
+        split = walk.splitTransaction
+        if split == nil, let unfinished = walk.openTransaction { noteUnfinished("the file ends inside \(unfinished)", walk) }
         guard options.verify else { return }
         note(
             .verified,
@@ -276,7 +297,9 @@ struct Inspection: ~Copyable {
             if !takesAll {
                 head = walk.head(of: plain)
                 guard let head else { return }
-                guard options.filter.wants(head) else {
+                let isWanted = options.filter.wants(head)
+                matches.take(head, isSelected: isWanted)
+                guard isWanted else {
                     try walk.finish(plain)
                     continue
                 }
@@ -319,6 +342,11 @@ struct Inspection: ~Copyable {
         if walk.hasNews {
             if let unfinished = walk.takeUnfinished() { noteUnfinished("\(unfinished) was never finished", walk) }
             if let type = walk.takeUnknownType() { note(.unknownEvent, "event type \(type) is not known and is skipped") }
+            if walk.resumes { writer.resume() }
+            if walk.lacksBeginning {
+                noteRest()
+                return true
+            }
         }
         if let transaction = try walk.begunTransaction(header, action) { begin(transaction, &walk) }
         switch header.type {
@@ -351,12 +379,14 @@ struct Inspection: ~Copyable {
             }
             return true
         }
+        if walk.isInTransaction { return true }
         return !options.filter.isSatisfied(
             before: try PreviousGTIDsEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).gtidSet())
     }
 
     private mutating func begin(_ transaction: TransactionHead, _ walk: inout FileWalk) {
         let isWanted = options.filter.wants(transaction)
+        matches.take(transaction, isSelected: isWanted)
         walk.beginTransaction(transaction, isWanted: isWanted)
         writer.begin(transaction, at: walk.reader.offset, isWanted: isWanted)
         if isWanted, walk.isUncommitted { uncommittedCount += 1 }
@@ -406,8 +436,15 @@ struct Inspection: ~Copyable {
 
     /// Notes that a transaction has begun and will never end.
     private mutating func noteUnfinished(_ text: String, _ walk: borrowing FileWalk) {
-        writer.add(.unfinished)
+        writer.abandon()
         note(.unfinished, text, gtid: walk.transaction?.name)
+    }
+
+    /// Notes that an event is left out because the beginning of its transaction was not read.
+    private mutating func noteRest() {
+        guard !hasNotedRest else { return }
+        hasNotedRest = true
+        note(.noBeginning, "the relay log begins inside a transaction, whose rest is left out; name the relay log before it, too")
     }
 
     /// Notes that transactions are missing or repeated. The command continues, and fails with this error after everything is read.

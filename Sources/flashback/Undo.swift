@@ -82,7 +82,7 @@ struct Undo {
                 try preflight.read(input, from: place == 0 ? startPosition : 0, to: stop, files)
             }
             try preflight.end()
-            try checkNames()
+            try checkNames(undone: preflight.planner.undone)
         } catch {
             threads.stop()
             throw error
@@ -139,8 +139,18 @@ struct Undo {
         try files.followDefinitions(in: inputs, for: schema)
     }
 
-    /// Checks that the names in `--where` and `--rewrite-db` are in the inputs.
-    private func checkNames() throws(ToolError) {
+    /// Checks that the names in `--where` and `--rewrite-db` are in the inputs, and that no table is undone which the user meant to leave out.
+    private func checkNames(undone: UndoneTables) throws(ToolError) {
+        for change in undone.firstChanges {
+            guard let (option, pattern) = rows.sightings.misspeltExclusion(ofDatabase: change.database, table: change.table, in: rows)
+            else {
+                continue
+            }
+            throw ToolError(
+                .usage, file: option,
+                "'\(pattern)' does not leave out `\(change.database)`.`\(change.table)`, because letter case and spaces matter",
+                hint: "write the name as it is shown here to keep the changes of this table, or remove the pattern to undo them")
+        }
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
         for (name, similar) in rewrite.unmet {
             guard let similar else { continue }

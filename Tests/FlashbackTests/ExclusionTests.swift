@@ -4,6 +4,7 @@ import Common
 import FilterArguments
 import TestSupport
 import Testing
+import ToolArguments
 
 @testable import flashback
 
@@ -33,6 +34,50 @@ import Testing
         #expect(throws: Refused.self) { try folder.undo(script, Self.undo("--exclude-database", "other")) }
         let nothing = try Self.undo("--exclude-database", "shop").examine([folder.write(script.bytes)]).verdict
         #expect(nothing.outcome == .reversible && nothing.rowEventCount == 0)
+    }
+
+    @Test(
+        "a table is not undone if a pattern misses it only by letter case or spaces",
+        arguments: [
+            ["--exclude-table", "A"], ["--exclude-table", "Shop.a*"], ["--exclude-table", "b, a"], ["--exclude-database", "SHOP"],
+        ])
+    func misspelt(arguments: [String]) throws {
+        var undo = Undo(output: .binlog)
+        undo.rows = try FilterOptions.parse(arguments).rows()
+        let folder = try TemporaryFolder()
+        let path = try folder.write(BinlogScript.oneInsert.bytes)
+        let error = #expect(throws: ToolError.self) { try undo.examine([path]) }
+        #expect(error?.code == .usage && error?.reason.contains("does not leave out `shop`.`a`") == true)
+    }
+
+    @Test("two tables whose names differ only by letter case can be told apart")
+    func twins() throws {
+        var script = BinlogScript.oneInsert
+        script.begin()
+        script.table(2, "A")
+        script.rows(.writeRows, 2, [[2]])
+        script.commit()
+        let folder = try TemporaryFolder()
+        #expect(
+            try ReadEvent.shape(folder.undo(script, Self.undo("--exclude-table", "A"))) == ["begin", "map 1", "delete 1 end", "commit"])
+    }
+
+    @Test(
+        "there is a warning for a filter that matches nothing",
+        arguments: [
+            (["--exclude-table", "b"], "--exclude-table b matches no table"), (["--gtid", ""], "--gtid is empty"),
+            (["--exclude-gtid", "00000000-0000-0001-0000-000000000002:2"], ":2 of --exclude-gtid matches no transaction"),
+            (["--server-id", "2"], "--server-id 2 matches no transaction"), (["--type", "delete"], "--type delete selects nothing"),
+            (["--since", "2020-01-01T00:00:00Z"], "no transaction was committed at 2020-01-01T00:00:00Z or later"),
+            (["--stop-position", "4"], "the filters select no transaction"),
+        ])
+    func idle(arguments: [String], warning: String) throws {
+        let filters = try FilterOptions.parse(arguments)
+        var undo = Undo(output: .binlog, transactions: try filters.transactions(), rows: try filters.rows())
+        undo.stopPosition = filters.stopPosition
+        let folder = try TemporaryFolder()
+        let warnings = try undo.examine([folder.write(BinlogScript.oneInsert.bytes)]).verdict.warnings
+        #expect(warnings.count == 1 && warnings.allSatisfy { $0.contains(warning) }, "\(warnings)")
     }
 
     @Test("there is a warning for restored rows that may have lost their parents")

@@ -34,7 +34,9 @@ import ToolArguments
         let path = [Corpus.path(Self.shapes)]
         let all = transactions(try Inspected(path))
         let included = try inspect(path, InspectOptions(filter: TransactionFilter(included: selection, excluded: nil)))
-        #expect(Set(transactions(included.shown)) == Set(expected) && included.shown.error == nil && included.told.isEmpty)
+        #expect(Set(transactions(included.shown)) == Set(expected) && included.shown.error == nil)
+        let isInFile = !expected.isEmpty && selection.mysql.isEmpty
+        #expect(included.told.map { $0.hasSuffix("of --gtid is in none of the inputs") } == (isInFile ? [] : [true]))
         let excluded = try inspect(path, InspectOptions(filter: TransactionFilter(included: nil, excluded: selection)))
         #expect(transactions(excluded.shown) == all.filter { !expected.contains($0) } && all.count > 20)
     }

@@ -11,11 +11,26 @@ package final class FilterMatches: Sendable {
     /// The maximum length of `database.table`: 64 characters for each name, and the dot.
     private static let maxNameCharacters = 129
 
+    private struct Exclusions {
+        var databases: Set<Glob> = []
+        var tables: Set<TablePattern> = []
+
+        mutating func take(database: String, table: String, of filter: RowFilter) {
+            databases.formUnion(filter.excludedDatabases.filter { $0.matches(database.utf8) })
+            if !table.isEmpty { tables.formUnion(filter.excludedTables.filter { $0.matches(database: database, table: table) }) }
+        }
+    }
+
     private struct Seen {
         var tables: Set<String> = []
         var databases: Set<String> = []
         var fittingTables: Set<TablePattern> = []
         var fittingDatabases: Set<Glob> = []
+        /// The excluding patterns that match tables with row changes, and those that match names in statements.
+        var excludingRows = Exclusions()
+        var excludingStatements = Exclusions()
+        /// The first statement that changes a selected table, and is not printed.
+        var hiddenStatement: String?
         /// The columns of the tables that the filter selects by name.
         var columns: [String] = []
         var foundColumns: Set<String> = []
@@ -32,6 +47,7 @@ package final class FilterMatches: Sendable {
     private let hasMatch = Atomic<Bool>(false)
     private let hasMissingValue = Atomic<Bool>(false)
     private let hasStatement = Atomic<Bool>(false)
+    private let hasKind = Atomic<Bool>(false)
 
     package init() {}
 
@@ -41,6 +57,18 @@ package final class FilterMatches: Sendable {
     func noteMissingValue() { if !hasMissingValue.load(ordering: .relaxed) { hasMissingValue.store(true, ordering: .relaxed) } }
     /// Notes the database of a statement that is selected.
     func noteStatement() { if !hasStatement.load(ordering: .relaxed) { hasStatement.store(true, ordering: .relaxed) } }
+    /// Notes a change of a kind that `--type` names.
+    func noteKind() { if !hasKind.load(ordering: .relaxed) { hasKind.store(true, ordering: .relaxed) } }
+
+    var hasHiddenStatement: Bool { seen.withLock { $0.hiddenStatement != nil } }
+    func take(hidden statement: String) { seen.withLock { $0.hiddenStatement = statement } }
+
+    /// Notes a name in a statement.
+    ///
+    /// - Parameter table: empty if the statement is about a database, or about an object that is not a table.
+    func takeStatement(database: String, table: String, of filter: RowFilter) {
+        seen.withLock { $0.excludingStatements.take(database: database, table: table, of: filter) }
+    }
 
     func take(refusal: String) {
         seen.withLock { if !$0.refusals.contains(refusal), $0.refusals.count < Self.maxListed { $0.refusals.append(refusal) } }
@@ -66,6 +94,7 @@ package final class FilterMatches: Sendable {
             if seen.databases.count < Self.maxNames { seen.databases.insert(map.database) }
             seen.fittingDatabases.formUnion(databases)
             seen.fittingTables.formUnion(tables)
+            seen.excludingRows.take(database: map.database, table: map.table, of: filter)
             guard isWanted, !filter.conditions.isEmpty else { return }
             seen.hasWantedTable = true
             if case .nothing = rows {} else { seen.hasComparableTable = true }
@@ -95,6 +124,19 @@ package final class FilterMatches: Sendable {
         }
     }
 
+    /// An excluding pattern that matches no table with row changes, but would match this table in another letter case or without white
+    /// space; nil if there is none. With `lower_case_table_names=1`, the binlog has other names than the user's CREATE TABLE.
+    package func misspeltExclusion(ofDatabase database: String, table: String, in filter: RowFilter) -> (option: String, pattern: String)? {
+        seen.withLock { seen in
+            let fitting = seen.excludingRows
+            if let pattern = filter.excludedDatabases.first(where: { !fitting.databases.contains($0) && $0.nearlyMatches(database) }) {
+                return ("--exclude-database", pattern.text)
+            }
+            let pattern = filter.excludedTables.first { !fitting.tables.contains($0) && $0.nearlyMatches(database: database, table: table) }
+            return pattern.map { ("--exclude-table", $0.text) }
+        }
+    }
+
     /// Notes for the user after everything was read: names that match nothing, and rows that nearly match the conditions.
     ///
     /// - Parameter tableOption: the option with the names of tables.
@@ -102,16 +144,22 @@ package final class FilterMatches: Sendable {
         var notes: [String] = []
         seen.withLock { seen in
             let databases = hasStatement.load(ordering: .relaxed) ? [] : filter.databases.filter { !seen.fittingDatabases.contains($0) }
-            // It takes time to compare a name with all existing names. So only the first names get advice.
-            for (number, database) in databases.enumerated() {
-                let advice = number < Self.maxListed ? Self.advice(database.text, seen.databases) : ""
-                notes.append("--database \(database.text) matches no database with row changes" + advice)
-            }
+            notes += Self.notes(on: databases.map(\.text), of: "--database", "database", seen.databases)
             // If no database matches, no table does.
             let tables = databases.isEmpty ? filter.tables.filter { !seen.fittingTables.contains($0) } : []
-            for (number, table) in tables.enumerated() {
-                let advice = number < Self.maxListed ? Self.advice(table.text, seen.tables) : ""
-                notes.append("\(tableOption) \(table.text) matches no table with row changes" + advice)
+            notes += Self.notes(on: tables.map(\.text), of: tableOption, "table", seen.tables)
+            if notes.isEmpty, !filter.changes.isEmpty, !hasKind.load(ordering: .relaxed) {
+                notes.append("--type \(filter.changes.map(\.rawValue).sorted().joined(separator: ",")) selects nothing")
+            }
+            let (rows, statements) = (seen.excludingRows, seen.excludingStatements)
+            let idleDatabases = filter.excludedDatabases.filter { !rows.databases.contains($0) && !statements.databases.contains($0) }
+            notes += Self.notes(on: idleDatabases.map(\.text), of: "--exclude-database", "database", seen.databases)
+            let idleTables = filter.excludedTables.filter { !rows.tables.contains($0) && !statements.tables.contains($0) }
+            notes += Self.notes(on: idleTables.map(\.text), of: "--exclude-table", "table", seen.tables)
+            if let statement = seen.hiddenStatement {
+                notes.append(
+                    "\(tableOption) shows only rows, but statements without row images may change these tables, too (such as: \(statement)); "
+                        + "to see them, use --type statement without \(tableOption)")
             }
             notes += seen.notes + seen.refusals.map { "--where leaves out a table: \($0)" }
             guard seen.hasComparableTable, !hasMatch.load(ordering: .relaxed) else { return }
@@ -130,6 +178,15 @@ package final class FilterMatches: Sendable {
 
     /// Whether rows could not be compared, because their images do not have a column, or because the sign of a number is not known.
     package var hasIncompleteRows: Bool { hasMissingValue.load(ordering: .relaxed) }
+
+    /// A note for each pattern that matches nothing.
+    private static func notes(on patterns: [String], of option: String, _ noun: String, _ names: Set<String>) -> [String] {
+        patterns.enumerated().map { number, pattern in
+            // It takes time to compare a name with all existing names. So only the first names get advice.
+            let advice = number < maxListed ? advice(pattern, names) : ""
+            return "\(option) \(pattern.isEmpty ? "''" : pattern) matches no \(noun) with row changes" + advice
+        }
+    }
 
     private static func unique(_ texts: [String]) -> [String] {
         var known: Set<String> = []

@@ -1,3 +1,5 @@
+import Common
+
 /// A pattern of names: `*` stands for any characters, `?` for one, and other characters for themselves.
 ///
 ///     Glob("order*").matches("orders".utf8)   // true
@@ -13,6 +15,9 @@ package struct Glob: Hashable, Sendable {
     }
 
     var text: String { String(decoding: pattern, as: UTF8.self) }
+
+    /// Whether a name matches if letter case is ignored, and white space around the pattern.
+    func nearlyMatches(_ name: String) -> Bool { matches(name.utf8) || Glob(text.asTyped.lowercased()).matches(name.lowercased().utf8) }
 
     /// The only name that the pattern matches, if it consists of ASCII letters, digits, `_` and `$`; nil for other patterns.
     var plainText: String? {

@@ -26,16 +26,54 @@ extension RowFilter {
             }
             return !hasExcluded ? .nothing : leavesOutDefault && !hasOthers ? .everything : .some
         }
-        guard !tables.isEmpty else { return leavesOutDefault ? .everything : .nothing }
+        guard !tables.isEmpty else {
+            if leavesOutDefault { sightings.takeStatement(database: database, table: "", of: self) }
+            return leavesOutDefault ? .everything : .nothing
+        }
         let exclusions = tables.map { exclusion(of: $0, in: database, rewrite) }
         return exclusions.allSatisfy { $0 == .nothing } ? .nothing : exclusions.allSatisfy { $0 == .everything } ? .everything : .some
     }
 
     private func exclusion(of name: QueryEvent.Name, in database: String, _ rewrite: DatabaseRewrite) -> Exclusion {
         let database = name.database.isEmpty ? database : rewrite.newName(of: name.database) ?? name.database
+        sightings.takeStatement(database: database, table: name.table, of: self)
         if excludes(database: database.utf8) { return .everything }
         // It is not known whether the database has tables that are left out.
         if name.table.isEmpty { return excludedTables.isEmpty ? .nothing : .some }
         return excludes(database: database, table: name.table) ? .everything : .nothing
+    }
+}
+
+/// Whether statements concern the tables of `--database` and `--table`. Letter case is ignored, because a statement has the names as the
+/// client wrote them, and some servers ignore their case.
+extension RowFilter {
+    /// Whether `--database` and `--table` may select a table.
+    ///
+    /// - Parameter table: empty for any table of the database.
+    package func mayInclude(database: String, table: String) -> Bool {
+        (databases.isEmpty || databases.contains { $0.nearlyMatches(database) })
+            && (tables.isEmpty || tables.contains { $0.nearlyMatches(database: database, table: table) })
+    }
+
+    /// Whether a name or a word of a statement may be a table that `--database` and `--table` select.
+    package func mayBeNamed(in query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
+        let own = query.database.string
+        var isNamed = false
+        query.forEachName { name in
+            let database = name.database.isEmpty ? own : rewrite.newName(of: name.database) ?? name.database
+            isNamed = isNamed || mayInclude(database: database, table: name.table)
+        }
+        return isNamed
+    }
+
+    /// Notes a statement without row images that is not printed because of `--table`, if it changes a selected table.
+    package func takeHidden(_ query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
+        guard !tables.isEmpty, !sightings.hasHiddenStatement, changes.isEmpty || changes.contains(.statement) else { return }
+        let isSelected =
+            switch ChangedTables(of: query, rewrite) {
+            case .named(let names): names.contains { mayInclude(database: $0.database, table: $0.table) }
+            case .unknown: mayBeNamed(in: query, rewrite)
+            }
+        if isSelected, exclusion(of: query, rewrite) != .everything { sightings.take(hidden: query.excerpt) }
     }
 }

@@ -50,7 +50,12 @@ package struct RowFilter: Sendable {
         excludedTables.contains { $0.matches(database: database, table: table) }
     }
 
-    package func wants(_ kind: ChangeKind) -> Bool { changes.isEmpty || changes.contains(kind) }
+    package func wants(_ kind: ChangeKind) -> Bool {
+        guard !changes.isEmpty else { return true }
+        guard changes.contains(kind) else { return false }
+        sightings.noteKind()
+        return true
+    }
 
     /// Whether a statement is selected by its kind and by the database in which it was executed. For the options that leave out changes,
     /// see ``exclusion(of:_:)``.
@@ -62,13 +67,4 @@ package struct RowFilter: Sendable {
         if isWanted { sightings.noteStatement() }
         return isWanted
     }
-}
-
-/// The kinds of changes for `--type`.
-package enum ChangeKind: String, CaseIterable, Sendable {
-    case insert, update, delete
-    /// A statement that changes definitions or privileges.
-    case ddl
-    /// Another statement that is logged as text.
-    case statement
 }

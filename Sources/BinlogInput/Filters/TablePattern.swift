@@ -23,6 +23,13 @@ package struct TablePattern: Hashable, Sendable {
     package func matches(database name: String, table other: String) -> Bool {
         database?.matches(name.utf8) ?? true && table.matches(other.utf8)
     }
+
+    /// See ``Glob/nearlyMatches(_:)``.
+    ///
+    /// - Parameter other: empty for any table of the database.
+    func nearlyMatches(database name: String, table other: String) -> Bool {
+        database?.nearlyMatches(name) ?? true && (other.isEmpty || table.nearlyMatches(other))
+    }
 }
 
 extension Glob {

@@ -77,3 +77,11 @@ extension GTIDRanges {
         return true
     }
 }
+
+extension GTIDRanges {
+    /// The ranges that have no number of the other ones.
+    func ranges(disjointFrom other: GTIDRanges) -> GTIDRanges {
+        let whole = Set(self)
+        return GTIDRanges(merging: subtracting(other).filter(whole.contains))
+    }
+}

@@ -78,3 +78,16 @@ extension GTIDSet {
         entries = merged
     }
 }
+
+extension GTIDSet {
+    /// The ranges that have no GTID of the other set.
+    package func ranges(disjointFrom other: GTIDSet) -> GTIDSet {
+        var result = GTIDSet()
+        for entry in entries {
+            for range in entry.ranges.ranges(disjointFrom: other.ranges(source: entry.source, tag: entry.tag) ?? GTIDRanges()) {
+                result.insert(source: entry.source, tag: entry.tag, range: range)
+            }
+        }
+        return result
+    }
+}

@@ -54,6 +54,21 @@ public struct MariaDBGTIDSet: Hashable, Sendable {
         guard GTID.validNumbers.contains(gtid.sequence) else { return true }
         return ranges[Origin(gtid), default: GTIDRanges()].insert(gtid.sequence...gtid.sequence)
     }
+
+    /// The GTIDs that are not in the other set.
+    package func subtracting(_ other: MariaDBGTIDSet) -> MariaDBGTIDSet { reduced(by: other) { $0.subtracting($1) } }
+
+    /// The ranges that have no GTID of the other set.
+    package func ranges(disjointFrom other: MariaDBGTIDSet) -> MariaDBGTIDSet { reduced(by: other) { $0.ranges(disjointFrom: $1) } }
+
+    private func reduced(by other: MariaDBGTIDSet, _ reduce: (GTIDRanges, GTIDRanges) -> GTIDRanges) -> MariaDBGTIDSet {
+        var result = MariaDBGTIDSet()
+        for (origin, own) in ranges {
+            let rest = reduce(own, other.ranges[origin] ?? GTIDRanges())
+            if !rest.isEmpty { result.ranges[origin] = rest }
+        }
+        return result
+    }
 }
 
 extension MariaDBGTIDSet: CustomStringConvertible {

@@ -4,6 +4,8 @@ struct Note {
     enum Kind: String {
         /// A transaction has begun and never ends.
         case unfinished
+        /// A relay log begins inside a transaction, whose rest is left out.
+        case noBeginning = "no_beginning"
         /// Transactions are missing.
         case gtidGap = "gtid_gap"
         /// A transaction is there twice.

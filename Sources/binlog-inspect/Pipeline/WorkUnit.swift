@@ -41,6 +41,8 @@ final class WorkUnit: @unchecked Sendable {
     var isCutShort = false
     /// Events of the open transaction from before the stretch, which are not printed again.
     var context = ByteSink(capacity: 1 << 10)
+    /// The file whose format these events have, if that is not ``file``.
+    var contextFile: InspectedFile?
     @exclusivity(unchecked) var bytes = ByteSink(capacity: maxBytes)
     /// All items except the last events.
     @exclusivity(unchecked) private var closedItems: [Item] = []
@@ -70,6 +72,7 @@ final class WorkUnit: @unchecked Sendable {
         self.isContinued = isContinued
         isCutShort = false
         context.removeAll()
+        contextFile = nil
         bytes.removeAll()
         closedItems.removeAll(keepingCapacity: true)
         open.events = 0..<0

@@ -12,6 +12,8 @@ struct WorkWriter: ~Copyable {
     private(set) var file = InspectedFile(path: "")
     /// Whether a wanted transaction has begun and not ended.
     var isOpen = false
+    /// The file of the open transaction's last event, while the first events of the next relay log are read. These may have another format.
+    private var suspendedIn: InspectedFile?
     /// Where the last transaction begins.
     private var transactionOffset: UInt64 = 0
     /// For the summary: the wanted transaction that is open, and whether it ends with the current event.
@@ -42,9 +44,25 @@ struct WorkWriter: ~Copyable {
     // MARK: - Stretches
 
     /// Begins a file, or the part of a file after another FORMAT_DESCRIPTION event.
-    mutating func enter(_ next: InspectedFile) {
+    ///
+    /// - Parameter isInside: whether a wanted transaction is open, and may continue.
+    mutating func enter(_ next: InspectedFile, isInside: Bool) {
+        suspendedIn = isInside ? suspendedIn ?? file : nil
         file = next
-        handOver(isContinued: false)
+        handOver(isContinued: isInside)
+    }
+
+    /// Ends the first events of a relay log, after which the open transaction continues.
+    mutating func resume() {
+        guard suspendedIn != nil else { return }
+        suspendedIn = nil
+        handOver(isContinued: true)
+    }
+
+    /// Ends the open transaction, which will never be finished.
+    mutating func abandon() {
+        work.add(.unfinished)
+        suspendedIn = nil
     }
 
     /// Begins a stretch inside of a transaction whose earlier events are not printed.
@@ -59,6 +77,7 @@ struct WorkWriter: ~Copyable {
         isDone = !readsAll && pipeline.isDone
         work = pipeline.make(in: file, isContinued: isContinued)
         work.transactionOffset = transactionOffset
+        work.contextFile = suspendedIn
         if isContinued { context.append(to: &work.context) }
     }
 

@@ -83,7 +83,7 @@ struct Printer: ~Copyable {
         let number = work.number
         sink.drain = { pipeline.write($0, of: number) }
         defer { sink.drain = nil }
-        enter(work.file)
+        enter(work.contextFile ?? work.file)
         details.removeAll()
         // The context has the tables that are still needed.
         transaction.begin()
@@ -91,6 +91,7 @@ struct Printer: ~Copyable {
         let context = work.context.unsafeBytes
         contextOffset = work.firstOffset
         try print(context.bytes, at: nil)
+        enter(work.file)
         if work.isContinued || !context.isEmpty { transaction.offset = work.transactionOffset }
         if work.isContinued {
             if dependsOnCounts { transaction.counts = pipeline.counts(before: work.number) }
@@ -435,7 +436,9 @@ struct Printer: ~Copyable {
 
     /// Whether a statement that is logged as text is selected.
     func isWanted(_ query: borrowing QueryEvent, _ kind: ChangeKind) -> Bool {
-        options.rows.wants(statement: kind, database: query.database) && options.rows.exclusion(of: query, options.rewrite) != .everything
+        if kind == .statement { options.rows.takeHidden(query, options.rewrite) }
+        return options.rows.wants(statement: kind, database: query.database)
+            && options.rows.exclusion(of: query, options.rewrite) != .everything
     }
 
     /// Whether `--where` selects the row.

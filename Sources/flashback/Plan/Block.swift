@@ -2,10 +2,15 @@ import Common
 
 /// Consecutive events of an input that are to be undone. The input is read backwards, one block at a time.
 struct Block: Sendable {
+    /// An event that is read apart from its block.
+    typealias Event = (input: PlannedInput?, offset: UInt64, length: Int)
+
+    /// The relay log in which a transaction continues; nil for the input of the stretch.
+    var input: PlannedInput?
     var offset: UInt64
     var length: Int
     /// The TABLE_MAP events of a statement that began before the block and continues in it; empty if there is none.
-    var tables: [(offset: UInt64, length: Int)] = []
+    var tables: [Event] = []
 
     /// Whether the block begins inside a statement.
     var beginsInStatement: Bool { !tables.isEmpty }
@@ -28,7 +33,9 @@ struct BlockList: Sendable {
     /// The bytes of the last events that were skipped, because they only hold headers of log entries: see ``StoredHeader``.
     private var passed: Range<UInt64> = 0..<0
     /// The TABLE_MAP events of the open statement.
-    private var openTables: [(offset: UInt64, length: Int)] = []
+    private var openTables: [Block.Event] = []
+    /// The ``Block/input`` of the next events.
+    var input: PlannedInput?
 
     /// - Parameter blockBytes: The limit for a block, unless it has a single larger event.
     init(blockBytes: Int = defaultBlockBytes) { self.blockBytes = blockBytes }
@@ -68,16 +75,16 @@ struct BlockList: Sendable {
         largestEvent = max(largestEvent, length)
         let end = open.offset + UInt64(open.length)
         let isNext = end == offset || end == passed.lowerBound && passed.upperBound == offset
-        if isNext, offset + UInt64(length) - open.offset <= blockBytes {
+        if isNext, open.input === input, offset + UInt64(length) - open.offset <= blockBytes {
             open.length = Int(offset - open.offset) + length
         } else {
             if open.length > 0 { closed.append(open) }
-            open = Block(offset: offset, length: length, tables: openTables)
+            open = Block(input: input, offset: offset, length: length, tables: openTables)
         }
         if endsStatement {
             if !openTables.isEmpty { openTables.removeAll(keepingCapacity: true) }
         } else if header.type == .tableMap {
-            openTables.append((offset, length))
+            openTables.append((input, offset, length))
         }
     }
 }

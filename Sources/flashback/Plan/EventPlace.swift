@@ -5,22 +5,27 @@ import ToolArguments
 /// The place of an event, or of the compressed event that holds it.
 struct EventPlace {
     var stretch: WorkUnit
+    /// See ``Block/input``.
+    var laterInput: PlannedInput?
     var offset: UInt64
 
-    var path: String { stretch.input.path }
+    private var input: PlannedInput { laterInput ?? stretch.input }
+    var path: String { input.path }
     /// The place in the log, for the history of tables.
-    var order: UInt64 { stretch.input.place.order(at: offset) }
+    var order: UInt64 { input.place.order(at: offset) }
 
     /// The GTID of the event's transaction as text; nil if it has none.
     func gtid() throws(ToolError) -> String? {
         var bytes = ByteSink(capacity: 1 << 16)
         // An XA transaction is undone at the position of its XA COMMIT. So its blocks can come after those of transactions that are later
         // in the file.
-        let blocks = stretch.blocks.reversed().drop { !($0.offset..<$0.offset + UInt64($0.length)).contains(offset) }
+        let blocks = stretch.blocks.reversed().drop {
+            $0.input !== laterInput || !($0.offset..<$0.offset + UInt64($0.length)).contains(offset)
+        }
         for block in blocks {
             bytes.removeAll()
-            try stretch.input.file.read(block.offset, block.length, into: &bytes)
-            let limit = offset >= block.offset ? offset - block.offset : .max
+            try (block.input ?? stretch.input).file.read(block.offset, block.length, into: &bytes)
+            let limit = block.input === laterInput && offset >= block.offset ? offset - block.offset : .max
             do throws(CodecError) {
                 if let beginning = try Self.lastBeginning(in: bytes.bytes, upTo: limit, stretch.format.checksum) {
                     return beginning.gtid

@@ -61,6 +61,8 @@ struct InputOrder {
     mutating func open(_ header: EventHeader, _ head: RawSpan, endsTransaction: Bool) throws(CodecError) {
         // The flags of this event depend on whether the server still writes the file.
         opening.append(littleEndian: header.timestamp)
+        // A relay log may begin inside a transaction, and with the same rows as the one before it.
+        if header.rowsType != nil { opening.append(littleEndian: header.endPosition) }
         opening.append(head.extracting(EventHeader.byteCount..<head.byteCount))
         opening = sha256(opening.span.bytes)
         openingEventCount = endsTransaction ? Self.maxOpeningEvents : openingEventCount + 1
@@ -81,10 +83,12 @@ struct InputOrder {
 
     /// Compares the GTIDs that were executed before the current file with those in the inputs before it.
     ///
+    /// - Parameter isRelayLog: whether the set has the GTIDs that a replica has received. A replica may forget these.
     /// - Returns: The GTIDs that were executed in between and are in none of the inputs; empty for the first file.
-    mutating func take(previous set: GTIDSet) throws(CodecError) -> GTIDSet {
+    mutating func take(previous set: GTIDSet, isRelayLog: Bool) throws(CodecError) -> GTIDSet {
         let known = seen.union(previous ?? GTIDSet())
         let later = known.subtracting(set)
+        if isRelayLog, !later.isEmpty { return GTIDSet() }
         guard later.isEmpty else {
             throw CodecError(
                 .unsupported, at: 0,

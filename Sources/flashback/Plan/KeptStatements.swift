@@ -7,6 +7,8 @@ struct KeptStatements {
     private var relatedCount = 0
     /// The first one that changed rows of other tables.
     private var other: String?
+    /// What was reported as assumed about statements that the filters leave out: see ``StatementReach``.
+    var assumptions: Set<String> = []
 
     /// Whether the next one is reported with its text.
     func hasRoom(isRelated: Bool) -> Bool { isRelated ? related.count < Self.maxShown : other == nil }

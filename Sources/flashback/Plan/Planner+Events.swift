@@ -98,7 +98,8 @@ extension Planner {
         case .xaPrepare:
             if !transaction.isDecidedXA { block(at: offset, input, "an XA PREPARE without its XA START") }
         case .incident: block(at: offset, input, "an INCIDENT: the binlog lost changes here")
-        case .executeLoadQuery, .load, .newLoad, .execLoad:
+        case .executeLoadQuery: try takeLoad(ExecuteLoadQueryEvent(decoding: head, checksum: checksum).statement, at: offset, input)
+        case .load, .newLoad, .execLoad:
             takeUnreadable("a LOAD DATA that was logged as a statement", at: offset, input)
         case .partialRowData: block(at: offset, input, "a row event in pieces (\(header.type))")
         default:

@@ -23,10 +23,32 @@ extension Planner {
             // What happened to tables is judged once all statements about them are known.
             if !isFollowed || options.mustBeTail { keep(query, kind, at: offset, input) }
         case .change(let kind):
-            guard try !isElsewhere(query), options.rows.exclusion(of: query, options.rewrite) != .everything else { return }
-            if kind == .ddl, isOfOtherTables(query) { return }
-            block(at: offset, input, "\(kind == .ddl ? "DDL" : "a statement without row images"): \(query.excerpt)")
+            switch try StatementReach(of: query, kind, options) {
+            case .otherTables(let assumption): leaveOut(query, assuming: assumption, at: offset, input)
+            case .selectedTables(let advice):
+                block(at: offset, input, "\(kind == .ddl ? "DDL" : "a statement without row images"): \(query.excerpt)\(advice)")
+            }
         }
+    }
+
+    /// Takes a LOAD DATA that was logged as a statement.
+    mutating func takeLoad(_ query: borrowing QueryEvent, at offset: UInt64, _ input: PlannedInput) throws(CodecError) {
+        if !transaction.isKept, options.rows.wants(.statement),
+            case .otherTables(let assumption) = try StatementReach(of: query, .statement, options)
+        {
+            return leaveOut(query, assuming: assumption, at: offset, input)
+        }
+        takeUnreadable("a LOAD DATA that was logged as a statement", at: offset, input)
+    }
+
+    /// Leaves out a statement about tables that are not selected.
+    private mutating func leaveOut(_ query: borrowing QueryEvent, assuming assumption: String?, at offset: UInt64, _ input: PlannedInput) {
+        guard let assumption else { return }
+        if !undone.isEmpty { plan.keepsLaterRows = true }
+        guard keptStatements.assumptions.insert(assumption).inserted else { return }
+        verdict.warn(
+            "statements without row images are left out, because they change other tables (the first: \(query.excerpt), "
+                + "\(place(offset, input))): it is assumed that \(assumption)")
     }
 
     /// Adds a statement that defines tables to their history. It is judged once all of them are known.
@@ -86,36 +108,5 @@ extension Planner {
         guard !undone.isEmpty else { return }
         plan.keepsLaterRows = true
         keep(options.mustBeTail || keptStatements.hasRoom(isRelated: true) ? what : nil, isRelated: true, at: offset, input)
-    }
-
-    // MARK: - Statements about other tables
-
-    /// Whether the statement changes only databases that are not wanted, as the server has logged it.
-    private func isElsewhere(_ query: borrowing QueryEvent) throws(CodecError) -> Bool {
-        let rows = options.rows
-        guard !rows.databases.isEmpty || !rows.excludedDatabases.isEmpty else { return false }
-        let state = try QueryStatusVariables(decoding: query.statusVariables)
-        guard let count = state.updatedDatabaseCount, count > 0 else { return false }
-        var isElsewhere = true
-        state.forEachUpdatedDatabase { name in
-            let name = name.string
-            if rows.wants(database: (options.rewrite.newName(of: name) ?? name).utf8) { isElsewhere = false }
-        }
-        return isElsewhere
-    }
-
-    /// Whether a definition does not mention the tables of `--table`. If it drops or replaces a whole database, it names none of its
-    /// tables.
-    private func isOfOtherTables(_ query: borrowing QueryEvent) -> Bool {
-        let names = options.rows.tables.map(\.plainName)
-        // If a definition is too long to be read, its rest may name them.
-        guard !names.isEmpty, !names.contains(nil), query.isComplete || !TableStatement.mayConcernTables(query.query) else { return false }
-        let words = StatementWords(query.query)
-        let isOfDatabase = words.words.contains("DATABASE") || words.words.contains("SCHEMA")
-        if words.first.isEmpty || words.dependsOnVersion || isOfDatabase && (words.first == "DROP" || words[2] == "REPLACE") {
-            return false
-        }
-        let named = Set(query.query.string.lowercased().split { !($0.isASCII && ($0.isLetter || $0.isNumber) || $0 == "_" || $0 == "$") })
-        return names.allSatisfy { name in !named.contains(name?.lowercased()[...] ?? "") }
     }
 }

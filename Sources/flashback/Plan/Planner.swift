@@ -45,8 +45,11 @@ struct Planner: ~Copyable {
     }
 
     /// Begins a file.
-    mutating func enter(_ input: PlannedInput) {
+    ///
+    /// - Parameter isInside: whether a transaction may continue in it.
+    mutating func enter(_ input: PlannedInput, isInside: Bool) {
         plan.inputs.append(input)
+        guard !isInside else { return }
         tables.removeAll()
         tables.endStatement()
     }

@@ -61,9 +61,9 @@ extension Preflight {
         planner.transaction.xa = nil
         guard ending != .rolledBack else { return }
         let run = XATransaction(
-            xid: xid, gtid: transaction.gtid, mariaDBGTID: transaction.mariaDBGTID, input: input, format: planner.format,
-            events: transaction.begin..<end, isWanted: !transaction.isKept, isLater: !planner.undone.isEmpty)
-        input.retain()
+            xid: xid, gtid: transaction.gtid, mariaDBGTID: transaction.mariaDBGTID, format: planner.format,
+            parts: parts(upTo: end, of: input), isWanted: !transaction.isKept, isLater: !planner.undone.isEmpty)
+        for part in run.parts { part.input.retain() }
         guard ending == .prepared, !options.commitsPreparedXA else { return xa.committed = (run, run.isWanted, nil) }
         guard xa.prepared.count + xa.undecided.count < Self.maxPreparedXA else {
             throw CodecError(.unsupported, at: 0, "more than \(Self.maxPreparedXA) XA transactions are prepared and not decided")
@@ -90,12 +90,12 @@ extension Preflight {
             planner.block(
                 at: offset, input,
                 "the cluster has the XA transaction \(Self.shown(xid)) prepared, and it ends here: it cannot be made prepared again")
-            return run.input.release()
+            return run.release()
         }
         if options.rewinds, !isKept, !run.isWanted, let gtid = run.gtid {
             planner.plan.endedXA.append(Plan.EndedXA(xid: Self.shown(xid), gtid: gtid, path: run.input.path))
         }
-        guard isCommitted else { return run.input.release() }
+        guard isCommitted else { return run.release() }
         xa.committed = (run, wants(run), run.isWanted ? reasonToKeep(run, header, at: offset) : nil)
     }
 
@@ -132,7 +132,7 @@ extension Preflight {
             planner.tables.removeAll()
             planner.format = current
         }
-        run.input.release()
+        run.release()
     }
 
     /// Judges the XA transactions whose XA COMMIT or XA ROLLBACK is in none of the inputs.
@@ -150,7 +150,7 @@ extension Preflight {
             planner.forgetTransaction()
             guard hasChanges else { continue }
             planner.block(
-                at: run.events.lowerBound, run.input,
+                at: run.begin, run.input,
                 "the XA transaction \(Self.shown(run.xid)) was prepared, and none of the inputs shows whether it was committed: name the "
                     + "files after this one too; if XA RECOVER still lists it, end it on the server first, with XA COMMIT or XA ROLLBACK")
         }
@@ -168,38 +168,45 @@ extension Preflight {
         guard isWanted || reason != nil || !planner.undone.isEmpty else { return }
         if run.format !== planner.format || planner.plan.inputs.last !== run.input { planner.tables.removeAll() }
         planner.format = run.format
-        var next = Transaction(gtid: run.gtid, mariaDBGTID: run.mariaDBGTID, isKept: !isWanted, begin: run.events.lowerBound)
+        var next = Transaction(gtid: run.gtid, mariaDBGTID: run.mariaDBGTID, isKept: !isWanted, begin: run.begin)
         next.isDecidedXA = true
         next.isLater = isLater
         next.keptBy = reason
         planner.begin(next, of: run.input, run.format)
+        for part in run.parts {
+            if part.input !== run.input { planner.list.blocks.input = part.input }
+            try check(part)
+        }
+    }
+
+    private mutating func check(_ part: TransactionPart) throws(ToolError) {
         var bytes = ByteSink(capacity: EventReader.headBytes)
-        var offset = run.events.lowerBound
-        while offset < run.events.upperBound {
-            let header = try Self.read(offset, of: run, into: &bytes)
+        var offset = part.events.lowerBound
+        while offset < part.events.upperBound {
+            let header = try Self.read(offset, of: part, into: &bytes)
             do throws(CodecError) {
                 let head = bytes.bytes.extracting(0..<min(bytes.count, Int(header.eventLength)))
                 if StoredHeader.matches(header, head: head) {
                     planner.list.blocks.pass(header, at: offset)
                 } else {
-                    try planner.take(header, head, at: offset, run.input)
+                    try planner.take(header, head, at: offset, part.input)
                 }
-            } catch { throw Self.error(error, at: offset, run.input) }
-            if header.type == .transactionPayload { try takePayload(header, at: offset, run.input) }
+            } catch { throw Self.error(error, at: offset, part.input) }
+            if header.type == .transactionPayload { try takePayload(header, at: offset, part.input) }
             offset += UInt64(header.eventLength)
         }
     }
 
     /// Reads as much of an event as is needed to judge it.
-    private static func read(_ offset: UInt64, of run: XATransaction, into bytes: inout ByteSink) throws(ToolError) -> EventHeader {
+    private static func read(_ offset: UInt64, of part: TransactionPart, into bytes: inout ByteSink) throws(ToolError) -> EventHeader {
         bytes.removeAll(keeping: EventReader.headBytes)
-        try run.input.file.read(offset, Int(min(UInt64(EventReader.headBytes), run.events.upperBound - offset)), into: &bytes)
+        try part.input.file.read(offset, Int(min(UInt64(EventReader.headBytes), part.events.upperBound - offset)), into: &bytes)
         let header: EventHeader
-        do throws(CodecError) { header = try EventHeader(decoding: bytes.bytes) } catch { throw Self.error(error, at: offset, run.input) }
+        do throws(CodecError) { header = try EventHeader(decoding: bytes.bytes) } catch { throw Self.error(error, at: offset, part.input) }
         let length = Int(header.eventLength)
         if header.type == .tableMap || header.type == .queryCompressed, bytes.count < length, length <= ByteInput.maxPieceBytes {
             bytes.removeAll()
-            try run.input.file.read(offset, length, into: &bytes)
+            try part.input.file.read(offset, length, into: &bytes)
         }
         return header
     }

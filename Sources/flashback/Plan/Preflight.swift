@@ -13,16 +13,22 @@ struct Preflight: ~Copyable {
     var planner: Planner
     var order = InputOrder()
     var xa = OpenXATransactions()
+    /// Nil unless the open transaction has begun in an earlier file.
+    var split: SplitState?
+    /// Whether the current file has events of a transaction whose beginning was not read, and this was judged.
+    var hasTakenRest = false
+    private var matches: TransactionMatches
     /// Counts the bytes that were read.
     var meter: ProgressMeter?
     /// Only transactions that begin at this byte of the current file or after it are undone.
-    private var start: UInt64 = 0
+    private(set) var start: UInt64 = 0
     /// Only transactions that begin before this byte of the current file are undone; nil for the end of the file.
     private(set) var stop: UInt64?
 
     /// - Parameter hand: takes what is to be undone, in stretches, as soon as it is known.
     init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
+        matches = TransactionMatches(options.transactions)
         planner = Planner(options, hand: hand)
     }
 
@@ -44,10 +50,12 @@ struct Preflight: ~Copyable {
 
     /// Judges what can be judged only after the last input.
     mutating func end() throws(ToolError) {
+        abandonSplit(before: nil)
         try checkUndecidedXA()
         planner.end(order)
-        guard let missing = options.transactions.included?.subtracting(order.seen), !missing.isEmpty else { return }
-        planner.verdict.warn("\(missing) of --gtid is in none of the inputs")
+        // With --not-in, the filter is not the user's.
+        guard !options.mustBeTail else { return }
+        for note in matches.notes() { planner.verdict.warn(note) }
     }
 
     // MARK: - Files
@@ -67,10 +75,11 @@ struct Preflight: ~Copyable {
         // The bytes of a copy were counted when it was made.
         bytes.meter = file.isCopy ? nil : meter
         let reader = try EventReader(bytes, verifier: SegmentVerifier(), isSegment: file.bounds != nil)
-        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress)
+        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress, continuing: split?.transaction)
         let place = options.schema?.place(of: path) ?? planner.definitions.begin(path)
         let input = PlannedInput(path: path, file: file.take(), place: place)
-        planner.enter(input)
+        planner.enter(input, isInside: split != nil)
+        hasTakenRest = false
         order.begin(path)
         let goesOn = try readEvents(&walk, input)
         if walk.reader.offset < start {
@@ -78,7 +87,9 @@ struct Preflight: ~Copyable {
         }
         if walk.payloadLeft > 0, let entry = walk.entry { throw walk.reader.damage("the file ends inside entry \(entry.header.index)") }
         if walk.eventCount == 0 { throw walk.reader.damage("the file ends before its FORMAT_DESCRIPTION event") }
-        if walk.isInTransaction, walk.isWanted {
+        if let transaction = walk.splitTransaction {
+            suspend(transaction, at: walk.reader.offset, of: input)
+        } else if walk.isInTransaction, walk.isWanted {
             planner.block(
                 at: planner.transaction.begin, input, "the file ends inside the transaction, which may not have been committed")
         }
@@ -87,7 +98,7 @@ struct Preflight: ~Copyable {
                 if let warning = try order.end(at: walk.reader.offset) { planner.verdict.warn(warning) }
             } catch { throw ToolError(.failure, file: path, error.reason) }
         }
-        planner.list.endStretch()
+        if split == nil { planner.list.endStretch() }
         // There may be more files than can be open. Only those with something to undo stay open.
         input.release()
         return goesOn
@@ -116,6 +127,7 @@ struct Preflight: ~Copyable {
                 try takePayload(header, at: offset, input)
             }
             if xa.committed != nil { try checkCommittedXA(input) }
+            if split != nil, !walk.isInTransaction { endSplit() }
             if walk.isAtEntryEnd { walk.noteEntryEnd() }
         }
         return false
@@ -163,9 +175,16 @@ struct Preflight: ~Copyable {
         }
         let action = try walk.advance(header)
         let isEnd = action == .ends || action == .whole
-        if let unfinished = walk.takeUnfinished(), walk.isWanted { planner.leaveOutUnfinished(unfinished, input) }
-        _ = walk.takeUnknownType()
-        if let transaction = try walk.begunTransaction(header, action) { begin(transaction, &walk, input) }
+        let begun = try walk.begunTransaction(header, action)
+        if walk.hasNews {
+            if let unfinished = walk.takeUnfinished() {
+                if split != nil { abandonSplit(before: begun) } else if walk.isWanted { planner.leaveOutUnfinished(unfinished, input) }
+            }
+            _ = walk.takeUnknownType()
+            if walk.resumes { resume(at: walk.reader.offset, of: input) }
+            if walk.lacksBeginning { takeRest(header, &walk, input) }
+        }
+        if let begun { begin(begun, &walk, input) }
         if isEnd {
             walk.endTransaction()
             try order.take(walk.transaction?.gtid)
@@ -217,10 +236,11 @@ struct Preflight: ~Copyable {
     }
 
     /// Begins a transaction, and decides whether it is wanted.
-    private mutating func begin(_ head: TransactionHead, _ walk: inout FileWalk, _ input: PlannedInput) {
+    mutating func begin(_ head: TransactionHead, _ walk: inout FileWalk, _ input: PlannedInput) {
         let offset = walk.reader.offset
         let isInPart = offset >= start && offset < stop ?? .max && options.transactions.wantsOrigin(of: head)
         let isWanted = isInPart && options.transactions.wants(head.gtid, mariaDB: head.mariaDBGTID)
+        matches.take(head, isSelected: isWanted)
         planner.findRun()
         let isLater = planner.runs?.isAfterUnfinished == true
         var next = Transaction(
@@ -246,7 +266,7 @@ struct Preflight: ~Copyable {
                     + "undone"
             )
         }
-        let missing = try order.take(previous: set)
+        let missing = try order.take(previous: set, isRelayLog: walk.reader.header?.flags.contains(.relayLog) == true)
         guard !missing.isEmpty else { return }
         planner.verdict.warn(
             "\(missing) was executed before \(input.path), and is in none of the inputs: its changes are not taken into account")

@@ -1,4 +1,5 @@
-/// Whole transactions of an input that are wanted and have one format. One thread undoes a stretch.
+/// Whole transactions of an input that are wanted and have one format. The last one may continue in other relay logs. One thread undoes a
+/// stretch.
 final class WorkUnit: Sendable {
     /// A stretch that has at least this number of blocks ends with the current transaction.
     static let wantedBlockCount = 4
@@ -43,7 +44,7 @@ struct StretchList {
     mutating func beginTransaction(of input: PlannedInput, _ format: FileFormat) {
         if let source {
             let isSame = source.input === input && source.format === format
-            if isSame, blocks.byteCount < WorkUnit.wantedBlockCount * blockBytes { return }
+            if isSame, blocks.input == nil, blocks.byteCount < WorkUnit.wantedBlockCount * blockBytes { return }
             endStretch()
         }
         source = (input, format)
@@ -52,9 +53,11 @@ struct StretchList {
     /// Ends the open stretch after a transaction.
     mutating func endStretch() {
         defer { source = nil }
+        blocks.input = nil
         guard let source, blocks.byteCount > 0 else { return }
         let stretch = WorkUnit(of: source.input, format: source.format, blocks)
         source.input.retain()
+        for block in stretch.blocks { block.input?.retain() }
         stretches.append(stretch)
         hand(stretch)
         blocks = BlockList(blockBytes: blockBytes)

@@ -16,17 +16,22 @@ struct XATransaction {
     let xid: [UInt8]
     let gtid: GTID?
     let mariaDBGTID: MariaDBGTID?
-    let input: PlannedInput
     let format: FileFormat
-    /// The bytes of the input that hold its events.
-    let events: Range<UInt64>
+    /// Where its events are. Only a transaction of relay logs has more than one part.
+    let parts: [TransactionPart]
     /// Whether the filters select it at the position of its events. The position of its XA COMMIT does not matter here.
     let isWanted: Bool
     /// Whether a change before it is undone.
     let isLater: Bool
 
+    /// The file and the offset at which it begins.
+    var input: PlannedInput { parts[0].input }
+    var begin: UInt64 { parts[0].events.lowerBound }
     /// Its place in the log.
-    var order: UInt64 { input.place.order(at: events.lowerBound) }
+    var order: UInt64 { input.place.order(at: begin) }
+
+    /// Lets its files be closed.
+    func release() { for part in parts { part.input.release() } }
 }
 
 /// XA transactions whose events were read and not judged yet.

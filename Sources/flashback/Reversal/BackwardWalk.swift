@@ -108,16 +108,17 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         if stretch.format !== format || stretch.input !== input { try enter(stretch) }
         for block in stretch.blocks.reversed() {
             buffers.tables.removeAll()
-            for table in block.tables { try stretch.input.file.read(table.offset, table.length, into: &buffers.tables) }
+            for table in block.tables { try (table.input ?? stretch.input).file.read(table.offset, table.length, into: &buffers.tables) }
             buffers.bytes.removeAll(keeping: Self.keptBytes)
-            try stretch.input.file.read(block.offset, block.length, into: &buffers.bytes)
+            let input = block.input ?? stretch.input
+            try input.file.read(block.offset, block.length, into: &buffers.bytes)
             do throws(ToolError) {
                 try undo(
                     buffers.bytes.unsafeBytes.bytes, block, of: stretch, tables: buffers.tables.unsafeBytes.bytes,
                     checksum: stretch.format.checksum)
             } catch {
                 guard error.file.isEmpty else { throw error }
-                throw ToolError(.damaged, file: stretch.input.path, offset: block.offset + (error.offset ?? 0), error.reason)
+                throw ToolError(.damaged, file: input.path, offset: block.offset + (error.offset ?? 0), error.reason)
             }
         }
         output.endTransaction()
@@ -159,12 +160,13 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     ) throws(ToolError) {
         let (events, lastStatement) = try events(in: bytes, checksum)
         let wasBegun = isStatementBegun
+        let place = (block.input ?? source?.input)?.place
         /// The statement that the output has begun; -1 if this block has no rows of it yet.
         var statement: Int32 = wasBegun ? lastStatement : -1
         for index in events.indices.reversed() {
             let event = events[index]
             let span = bytes.extracting(event.start..<event.start + event.length)
-            if let source { order = source.input.place.order(at: block.offset + UInt64(event.start)) }
+            if let place { order = place.order(at: block.offset + UInt64(event.start)) }
             do throws(CodecError) {
                 switch event.kind {
                 case .table: break
@@ -184,7 +186,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 }
             } catch { throw Self.damage(error, at: event.start) }
             if event.kind == .rows || event.kind == .payload, let source {
-                output.move(to: EventPlace(stretch: source, offset: block.offset + UInt64(event.start)))
+                output.move(to: EventPlace(stretch: source, laterInput: block.input, offset: block.offset + UInt64(event.start)))
             }
             if event.kind == .rows { try undoRows(span, checksum, at: event.start) }
             if event.kind == .payload { try undoPayload(span, checksum, at: event.start) }

@@ -1,8 +1,5 @@
-import BinlogInput
-import Common
-
-/// What a statement that is logged as text means for the row changes that are undone.
-enum StatementEffect: Hashable {
+/// What a statement that is logged as text means for the row changes of a binlog.
+package enum StatementEffect: Hashable {
     /// It begins, divides or commits a transaction, or changes no rows that a binlog has.
     case none
     /// It undid row changes that are before it in its transaction.
@@ -11,7 +8,7 @@ enum StatementEffect: Hashable {
     /// It changed something that no row event shows.
     case change(ChangeKind)
 
-    init(_ statement: RawSpan) {
+    package init(_ statement: RawSpan) {
         if statement.spells("BEGIN") || statement.spells("COMMIT") {
             self = .none
             return

@@ -1,5 +1,3 @@
-import Common
-
 extension RawSpan {
     /// Whether a statement is exactly this word. Most statements are `BEGIN` or `COMMIT`, and need no more reading.
     package func spells(_ word: StaticString) -> Bool {
@@ -86,6 +84,15 @@ package struct StatementWords {
         }
         return false
     }
+}
+
+/// The kinds of changes for `--type`.
+package enum ChangeKind: String, CaseIterable, Sendable {
+    case insert, update, delete
+    /// A statement that changes definitions or privileges.
+    case ddl
+    /// Another statement that is logged as text.
+    case statement
 }
 
 extension ChangeKind {

@@ -1,0 +1,103 @@
+import Common
+
+/// Which options of a ``TransactionFilter`` match a transaction of the input. Options that match nothing are reported.
+package struct TransactionMatches {
+    private static let maxListedServers = 20
+    /// A set of GTIDs can have a hundred thousand characters.
+    private static let maxShownCharacters = 1000
+
+    private let filter: TransactionFilter
+    private let namesGTIDs: Bool
+    private var gtids = GTIDSet()
+    private var mariaDBGTIDs = MariaDBGTIDSet()
+    private var hasServer = false
+    /// The first other servers.
+    private var servers: [UInt32] = []
+    private var hasTime = false
+    /// The earliest and the latest commit, in microseconds since 1970.
+    private var (earliest, latest) = (UInt64.max, UInt64.min)
+    private var hasSelected = false
+
+    package init(_ filter: TransactionFilter) {
+        self.filter = filter
+        namesGTIDs = filter.included != nil || filter.includedMariaDB != nil || filter.excluded != nil || filter.excludedMariaDB != nil
+    }
+
+    /// Takes a transaction of the input.
+    package mutating func take(_ transaction: TransactionHead, isSelected: Bool) {
+        if namesGTIDs {
+            if let gtid = transaction.gtid { gtids.insert(gtid) }
+            if let gtid = transaction.mariaDBGTID { mariaDBGTIDs.insert(gtid) }
+        }
+        hasSelected = hasSelected || isSelected
+        // A selected transaction matches the server and the times.
+        guard !hasSelected else { return }
+        let server = transaction.header.serverID
+        if filter.wants(serverID: server) {
+            hasServer = true
+        } else if servers.count < Self.maxListedServers, !servers.contains(server) {
+            servers.append(server)
+        }
+        hasTime = hasTime || filter.wants(committedAt: transaction.commitTime)
+        earliest = min(earliest, transaction.commitTime)
+        latest = max(latest, transaction.commitTime)
+    }
+
+    /// Notes for the user after everything was read.
+    ///
+    /// - Parameters:
+    ///   - hasReadAll: false if the reading ended at `--stop-position`.
+    ///   - hasReadExcluded: false if a server has not sent the transactions of `--exclude-gtid`.
+    package func notes(hasReadAll: Bool = true, hasReadExcluded: Bool = true) -> [String] {
+        let place = hasReadAll ? "in none of the inputs" : "not before --stop-position"
+        var notes: [String] = []
+        if filter.included != nil || filter.includedMariaDB != nil {
+            let (mysql, mariaDB) = (filter.included ?? GTIDSet(), filter.includedMariaDB ?? MariaDBGTIDSet())
+            let missing = Self.text(
+                mysql.subtracting(gtids).subtracting(filter.excluded ?? GTIDSet()),
+                mariaDB.subtracting(mariaDBGTIDs).subtracting(filter.excludedMariaDB ?? MariaDBGTIDSet()))
+            if mysql.isEmpty, mariaDB.isEmpty { notes.append("--gtid is empty, so it selects nothing") }
+            if !missing.isEmpty { notes.append("\(missing) of --gtid is \(place)") }
+        }
+        if !hasSelected, earliest <= latest { notes += reasonsForNothing(isKnown: !notes.isEmpty) }
+        if filter.excluded != nil || filter.excludedMariaDB != nil {
+            let (mysql, mariaDB) = (filter.excluded ?? GTIDSet(), filter.excludedMariaDB ?? MariaDBGTIDSet())
+            // A range often begins before the inputs, as in gtid_executed. So only ranges without any match are reported.
+            let idle = Self.text(mysql.ranges(disjointFrom: gtids), mariaDB.ranges(disjointFrom: mariaDBGTIDs))
+            if mysql.isEmpty, mariaDB.isEmpty { notes.append("--exclude-gtid is empty, so it leaves nothing out") }
+            if hasReadExcluded, !idle.isEmpty { notes.append("\(idle) of --exclude-gtid matches no transaction") }
+        }
+        return notes
+    }
+
+    /// Why none of the transactions is selected.
+    ///
+    /// - Parameter isKnown: whether another note gives a reason.
+    private func reasonsForNothing(isKnown: Bool) -> [String] {
+        var reasons: [String] = []
+        if let server = filter.serverID, !hasServer {
+            let listed = servers.sorted().map(String.init).joined(separator: ", ")
+            reasons.append("--server-id \(server) matches no transaction; there are transactions of \(listed)")
+        }
+        if !hasTime {
+            let times = [filter.since.map { "at \(Self.text($0)) or later" }, filter.until.map { "before \(Self.text($0))" }]
+            reasons.append(
+                "no transaction was committed \(times.compactMap(\.self).joined(separator: " and ")); there are transactions from "
+                    + "\(Self.text(earliest)) to \(Self.text(latest))")
+        }
+        return reasons.isEmpty && !isKnown ? ["the filters select no transaction"] : reasons
+    }
+
+    private static func text(_ mysql: GTIDSet, _ mariaDB: MariaDBGTIDSet) -> String {
+        let text = ["\(mysql)", "\(mariaDB)"].filter { !$0.isEmpty }.joined(separator: ",")
+        return text.count > maxShownCharacters ? text.prefix(maxShownCharacters) + "…" : text
+    }
+
+    /// `2026-11-21T02:55:40Z`
+    private static func text(_ microseconds: UInt64) -> String {
+        func padded(_ number: UInt64) -> String { number < 10 ? "0\(number)" : "\(number)" }
+        let (days, second) = (microseconds / 1_000_000).quotientAndRemainder(dividingBy: 86400)
+        let (year, month, day) = civilDate(daysSince1970: days)
+        return "\(year)-\(padded(month))-\(padded(day))T\(padded(second / 3600)):\(padded(second / 60 % 60)):\(padded(second % 60))Z"
+    }
+}
