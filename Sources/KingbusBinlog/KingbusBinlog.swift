@@ -1,2 +1,2 @@
-// The decoders for binlogs of MySQL and MariaDB, for other packages. docs/library.md has an example.
+// The library for other packages: ``RowChangeReader``, and the decoders that it is built on. docs/library.md has an example.
 @_exported import Common

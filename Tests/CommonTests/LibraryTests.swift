@@ -1,43 +1,46 @@
 import Foundation
 import KingbusBinlog
+import TestSupport
 import Testing
 
-/// The rows that a binlog file inserts, one on each line.
-func insertedRows(of file: [UInt8]) throws -> String {
-    let bytes = file.span.bytes
-    try BinlogMagic.check(bytes)
-    var events = EventCursor(bytes.extracting(BinlogMagic.byteCount..<bytes.byteCount))
-    guard try events.next() != nil else { return "" }
-    var decoder = RowDecoder(format: try FormatDescriptionEvent(decoding: events.event))
-    var writer = ValueWriter()
-    var output = ByteSink()
-    while let header = try events.next() {
-        if header.type == .tableMap { try decoder.addTable(events.event) }
-        guard RowsEvent.action(of: header.type) == .insert, let plan = try decoder.plan(for: events.event) else { continue }
-        var rows = try decoder.rows(of: events.event, plan: plan)
-        while try rows.next() {
-            output.append(utf8: plan.plan.table.table)
-            for index in 0..<rows.afterCount {
-                output.append(" ")
-                writer.write(rows.after(index), as: .text, into: &output)
-            }
-            output.append("\n")
-        }
+/// One line for each order that a binlog file inserts or deletes.
+func orders(in path: String) throws -> [String] {
+    var lines: [String] = []
+    let reader = RowChangeReader(paths: [path])
+    while let change = try reader.next() {
+        guard change.database == "shop", change.table == "orders", change.kind != .update else { continue }
+        let row = change.kind == .insert ? change.after : change.before
+        var line = "\(change.gtid ?? "no GTID") \(change.kind)"
+        if case .integer(let id) = row[0] { line += " \(id)" }
+        if case .text(let item) = row[1] { line += " \(item)" }
+        lines.append(line)
     }
-    return output.string
+    return lines
 }
 
-/// The example of docs/library.md, which is the function above.
+/// ``RowChangeReader``, and the example of docs/library.md, which is the function above.
 @Suite struct LibraryTests {
-    @Test func `the example prints the inserted rows`() throws {
-        let columns = [
-            RowScript.Column(type: .long, value: [1, 0, 0, 0]),
-            RowScript.Column(type: .varchar, metadata: [20, 0], value: [2, 0x61, 0x62], collation: 45),
+    private static let (mysql, mariaDB) = ("changes-mysql-9.7.4.000002", "changes-mariadb-10.11.000002")
+
+    /// All changes. After an error, the reading continues.
+    private static func read(_ paths: [String]) -> (changes: [RowChange], errors: [RowChangeError]) {
+        let reader = RowChangeReader(paths: paths)
+        var result: (changes: [RowChange], errors: [RowChangeError]) = ([], [])
+        while true {
+            do throws(RowChangeError) {
+                guard let change = try reader.next() else { return result }
+                result.changes.append(change)
+            } catch { result.errors.append(error) }
+        }
+    }
+
+    @Test(arguments: [(mysql, "86c4806c-00f2-11f2-8150-02fc00000001:"), (mariaDB, "0-21641-")])
+    func `the example lists committed rows, also compressed ones, in the order of their commits`(name: String, server: String) throws {
+        let lines = [
+            "4 insert 1 Tee für zwei", "4 insert 18446744073709551615", "5 insert 2 packed", "8 delete 2", "12 insert 5 early",
+            "13 insert 4 late", "14 insert 6 one phase", "15 insert 7 kept",
         ]
-        var file = BinlogMagic.plain
-        RowScript.format.encode(in: EventEnvelope(serverID: 1, checksum: .crc32), into: &file)
-        file += RowScript.tableMap(columns) + RowScript.insert(columns)
-        #expect(try insertedRows(of: file) == "t 1 'ab'\n")
+        #expect(try orders(in: Corpus.path(name)) == lines.map { server + $0 })
     }
 
     @Test func `the page shows the same code`() throws {
@@ -46,5 +49,100 @@ func insertedRows(of file: [UInt8]) throws -> String {
         let blocks = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```")
         let example = try #require(blocks.first { $0.hasPrefix("swift\n///") }).dropFirst("swift\n".count)
         #expect(try String(contentsOf: source, encoding: .utf8).contains(example))
+    }
+
+    @Test func `values have types, and missing ones are not NULL`() throws {
+        let changes = Self.read([Corpus.path(Self.mysql)]).changes
+        try #require(changes.count == 10)
+        func document(_ number: Int) -> RowChange.Value { .json(#"{"a": \#(number), "pad": "\#(String(repeating: "p", count: 40))"}"#) }
+        let first: [RowChange.Value] = [
+            .integer(1), .text("Tee für zwei"), .decimal("4.50"), .text("new"), .temporal("2026-01-02 03:04:05.678"), document(1),
+            .bytes([0x61, 0, 0]), .double(0.25),
+        ]
+        #expect(changes[0].after == first && changes[0].before.isEmpty)
+        #expect(changes[0].columnNames == ["id", "item", "price", "state", "at", "doc", "code", "weight"])
+        #expect(changes[0].commitMicroseconds / 60_000_000 == 1_798_265_206 / 60)
+        #expect(changes[1].after == [.integer(Int128(UInt64.max))] + Array(repeating: .null, count: 7))
+        #expect(changes[3].kind == .update && changes[3].before == first && changes[3].after[5] == document(2))
+        #expect(changes[4].before == [.integer(1)] + Array(repeating: .absent, count: 7))
+        #expect(changes[4].after[5] == .jsonChanges(#"{"changes":[{"op":"replace","path":"$.a","value":3}]}"#))
+    }
+
+    @Test func `a transaction whose rows are not known is an error, and the reading can continue`() {
+        let (changes, errors) = Self.read([Corpus.path("changes-mariadb-10.11.000003")])
+        #expect(errors.map(\.code) == [.unknownRows, .unknownRows])
+        #expect(errors.first?.reason.contains("a ROLLBACK") == true && errors.last?.reason.hasSuffix("insert into n values(4)") == true)
+        #expect(changes.map(\.table) == ["plain", "n"])
+    }
+
+    @Test func `signs and character sets are not guessed`() {
+        let number = Self.read([Corpus.path("changes-mariadb-10.11.000003")]).changes.last
+        #expect(number?.after == [.integerOfUnknownSign(ifSigned: -1, ifUnsigned: 4_294_967_295)] && number?.columnNames == nil)
+        let text = Self.read(Corpus.relayLogs("relay-mariadb-10.11")).changes.first
+        #expect(text?.after == [.integer(1), .bytes(Array(repeating: UInt8(ascii: "a"), count: 200))])
+    }
+
+    @Test(arguments: [mysql, mariaDB])
+    func `a damaged or truncated file gives only whole transactions, and an error`(name: String) throws {
+        let bytes = try Corpus.bytes(name)
+        let whole = Self.read([Corpus.path(name)]).changes
+        var starts: Set<Int> = []
+        var offset = BinlogMagic.byteCount
+        for event in try Corpus.events(name) {
+            let type = try EventHeader(decoding: event.span.bytes).type
+            if [.gtid, .mariaDBGTID, .rotate, .previousGTIDs, .gtidList, .binlogCheckpoint].contains(type) { starts.insert(offset) }
+            offset += event.count
+        }
+        let folder = try TemporaryFolder()
+        for place in stride(from: 300, to: bytes.count, by: 101) {
+            var damaged = bytes
+            damaged[place] ^= 0x10
+            let cut = Self.read([try folder.write(Array(bytes[..<place]))])
+            let changed = Self.read([try folder.write(damaged)])
+            #expect(cut.errors.map(\.code) == (starts.contains(place) ? [] : [.incomplete]))
+            #expect(changed.errors.count == 1)
+            for changes in [cut.changes, changed.changes] {
+                #expect(
+                    whole.starts(with: changes) && whole.dropFirst(changes.count).first?.gtid != changes.last?.gtid ?? ""
+                        || changes == whole)
+            }
+        }
+    }
+
+    @Test(arguments: [mysql, mariaDB])
+    func `transactions continue in later files`(name: String) throws {
+        let folder = try TemporaryFolder()
+        let files = try folder.relayLogs(of: Corpus.bytes(name))
+        let (changes, errors) = Self.read(files)
+        #expect(changes == Self.read([Corpus.path(name)]).changes && errors.isEmpty)
+        // A missing file is noticed if it has rows.
+        for index in files.indices {
+            let partial = Self.read(files.filter { $0 != files[index] })
+            #expect(partial.changes == changes || !partial.errors.isEmpty, "\(index)")
+        }
+    }
+
+    @Test(arguments: Corpus.dividedRelayLogs + [Corpus.resentRelayLogs])
+    func `each row of a replica's relay logs is returned once`(name: String) {
+        let files = Corpus.relayLogs(name)
+        let (changes, errors) = Self.read(files)
+        #expect(changes.count == 14 && Set(changes.map(\.after[0])).count == 14 && errors.isEmpty)
+        #expect(Self.read([files[0]]).errors.map(\.code) == [.incomplete])
+    }
+
+    @Test func `files that cannot be read end the reading`() throws {
+        let folder = try TemporaryFolder()
+        let segments = Corpus.path("data-0.1.0/segments")
+        let segment = try #require(FileManager.default.contentsOfDirectory(atPath: segments).sorted().first)
+        let cases: [(String, RowChangeError.Code)] = [
+            (folder.path("none"), .unreadable), (segments, .unreadable), (try folder.write([], "empty"), .damaged),
+            (try folder.write([0x1f, 0x8b, 8, 0], "packed"), .unsupported),
+            (Corpus.path("mariadb-10.11.19-encrypted.000001"), .unsupported),
+            ("\(segments)/\(segment)", .unsupported),
+        ]
+        for (path, code) in cases {
+            let (changes, errors) = Self.read([path, Corpus.path(Self.mysql)])
+            #expect(errors.map(\.code) == [code] && errors.first?.path == path && changes.isEmpty)
+        }
     }
 }
