@@ -31,6 +31,10 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     /// their dumps.
     private let foldedTables: [Name: TableSchema]
     private let database: DatabaseSchema
+    /// The foreign keys with the tables that have them, by the names of their parents in lower case.
+    let keys: [Name: [(child: Name, key: ForeignKey)]]
+    /// What the user has said about the tables of the log. Set it before the log is read.
+    package var hints = TableHints()
     /// The new names of databases.
     let rewrite: DatabaseRewrite
     let monitor = Monitor()
@@ -76,7 +80,9 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
                 throw ToolError(
                     .failure, file: source, offset: UInt64(error.offset),
                     isMisencoded ? error.reason : "this is not a dump of tables: \(error.reason)",
-                    hint: isMisencoded ? "save it as UTF-8, or convert it, for example with iconv -f CP1252 -t UTF-8" : nil)
+                    hint: isMisencoded
+                        ? "save it as UTF-8, or convert it, for example with iconv -f CP1252 -t UTF-8"
+                        : "use the output of mysqldump --no-data, or the server's URL")
             }
         }
     }
@@ -96,6 +102,10 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         let tables = Dictionary(database.tables.map { (Name(database: $0.database, table: $0.name), $0) }) { $1 }
         self.tables = tables
         foldedTables = Dictionary(grouping: tables) { $0.key.folded }.compactMapValues { $0.count == 1 ? $0[0].value : nil }
+        let keys = database.tables.flatMap { table in
+            table.foreignKeys.map { (child: Name(database: table.database, table: table.name), key: $0) }
+        }
+        self.keys = Dictionary(grouping: keys) { Name(database: $0.key.parentDatabase, table: $0.key.parentTable).folded }
         guard tables.isEmpty else { return }
         if let account = database.restrictedAccount {
             logLine(
@@ -138,10 +148,15 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         case unknown(SchemaGap)
     }
 
+    /// Whether the server ignores the letter case of table names; nil if that is not known.
+    var ignoresCase: Bool? { hints.ignoresCase ?? database.ignoresCase }
+
     /// The table that has this name today; nil if the schema does not have it.
     func table(_ name: Name) -> TableSchema? {
         // The output of SHOW CREATE TABLE has no database.
-        [name, Name(database: "", table: name.table)].lazy.compactMap { self.tables[$0] ?? self.foldedTables[$0.folded] }.first
+        [name, Name(database: "", table: name.table)].lazy.compactMap {
+            self.tables[$0] ?? (self.ignoresCase == false ? nil : self.foldedTables[$0.folded])
+        }.first
     }
 
     /// Adds the names and types of columns that are not in the event, if the schema has the same table.
@@ -188,39 +203,7 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     /// not see all tables.
     package var knowsOwnForeignKeys: Bool { !isLive || database.knowsForeignKeys }
 
-    /// The foreign keys that refer to a table, also its own, with the names of the children.
-    package func foreignKeys(toDatabase database: String, table: String) -> [(child: String, key: ForeignKey)] {
-        self.database.tables.flatMap { child in
-            child.foreignKeys.filter { $0.refers(to: table, in: database) }.map {
-                (Name(database: child.database, table: child.name).shown, $0)
-            }
-        }
-    }
-
-    /// The tables whose rows may change through foreign keys if rows of a table change, also indirectly. The table itself may be one of
-    /// them.
-    package func cascades(fromDatabase database: String, table: String) -> Set<String> {
-        var found: Set<Name> = []
-        var parents = [Name(database: database, table: table)]
-        while let parent = parents.popLast() {
-            for child in self.database.tables {
-                let isTied = child.foreignKeys.contains { key in
-                    (key.onDelete.changesRows || key.onUpdate.changesRows) && key.refers(to: parent.table, in: parent.database)
-                }
-                let name = Name(database: child.database, table: child.name)
-                if isTied, found.insert(name).inserted { parents.append(name) }
-            }
-        }
-        return Set(found.map(\.shown))
-    }
-
     private func reportOnce(_ name: Name, _ what: @autoclosure () -> String) {
         notices.logLine(about: name.shown, "the schema \(source) \(what())")
-    }
-}
-
-extension ForeignKey {
-    fileprivate func refers(to table: String, in database: String) -> Bool {
-        parentTable == table && (parentDatabase == database || parentDatabase.isEmpty)
     }
 }

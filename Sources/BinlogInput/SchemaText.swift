@@ -4,6 +4,7 @@ import Common
 enum SchemaText {
     /// - Throws: the errors of ``TableSchema/tables(parsing:)``. If a name is not UTF-8, `unsupported` with the offset of the wrong byte.
     static func tables(parsing text: [UInt8]) throws(CodecError) -> [TableSchema] {
+        let text = withoutDownMigrations(text)
         let tables: [TableSchema]
         do { tables = try TableSchema.tables(parsing: text) } catch {
             guard let found = tablesAfterTitle(text) ?? tablesOfBatch(text) else { throw error }
@@ -13,6 +14,25 @@ enum SchemaText {
             throw misencoded(name, in: text)
         }
         return tables
+    }
+
+    // MARK: - Migrations
+
+    /// The comments with which goose, sql-migrate and dbmate begin the two parts of a migration, up to `up` or `down`.
+    private static let migrationMarks = ["-- +goose ", "-- +migrate ", "-- migrate:"].map { Array($0.utf8) }
+
+    /// Replaces the statements that take a migration back with spaces, so that offsets and lines stay the same.
+    private static func withoutDownMigrations(_ text: [UInt8]) -> [UInt8] {
+        var result = text
+        var isDown = false
+        for line in text.lazy.split(separator: UInt8(ascii: "\n")) {
+            if let mark = migrationMarks.first(where: { line.starts(with: $0) }) {
+                let word = String(decoding: line.dropFirst(mark.count).prefix(4), as: UTF8.self).lowercased()
+                isDown = word == "down" || isDown && !word.hasPrefix("up")
+            }
+            if isDown { for index in line.indices { result[index] = UInt8(ascii: " ") } }
+        }
+        return result
     }
 
     // MARK: - Titles and batch output

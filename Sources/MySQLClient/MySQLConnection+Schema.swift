@@ -18,12 +18,14 @@ extension MySQLConnection {
         var places: [[String]: Int] = [:]
         for row in columns.rows.indices {
             let values = (0..<columns.columns.count).map { columns.text(row: row, column: $0) ?? "" }
-            if tables.last.map({ $0.database != values[0] || $0.name != values[1] }) ?? true {
-                places[[values[0], values[1]]] = tables.count
+            // MariaDB sorts names without letter case, so it mixes the columns of `orders` and `Orders`.
+            let place = places[[values[0], values[1]]] ?? tables.count
+            if place == tables.count {
+                places[[values[0], values[1]]] = place
                 tables.append(TableSchema(database: values[0], name: values[1]))
             }
-            tables[tables.count - 1].columns.append(try column(values[2], values[3], charset: values[4], extra: values[5].uppercased()))
-            if values[6] == "NO" { tables[tables.count - 1].mandatoryColumns.insert(values[2]) }
+            tables[place].columns.append(try column(values[2], values[3], charset: values[4], extra: values[5].uppercased()))
+            if values[6] == "NO" { tables[place].mandatoryColumns.insert(values[2]) }
         }
         for row in keys.rows.indices {
             guard let place = places[[keys.text(row: row, column: 0) ?? "", keys.text(row: row, column: 1) ?? ""]] else { continue }
@@ -38,6 +40,7 @@ extension MySQLConnection {
         let seesAllTables = grants.statementToSeeAllTables == nil
         var schema = DatabaseSchema(tables: tables, knowsForeignKeys: seesAllTables)
         if !seesAllTables { schema.restrictedAccount = grants.account }
+        schema.ignoresCase = try query("SELECT @@lower_case_table_names").text(row: 0, column: 0).map { $0 != "0" }
         return schema
     }
 

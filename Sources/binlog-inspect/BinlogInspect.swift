@@ -124,6 +124,9 @@ struct BinlogInspect: ParsableCommand {
             valueName: "file or URL"))
     var schema: String?
 
+    @Option(help: LowerCaseTableNames.help)
+    var lowerCaseTableNames: LowerCaseTableNames?
+
     @Option(
         help: ArgumentHelp(
             "Character set of the statements of row changes, such as latin1, if the binlog does not name it. MariaDB never does. (default: "
@@ -247,6 +250,7 @@ struct BinlogInspect: ParsableCommand {
                 ) { [logLevel] line in
                     LogLevel.warning.logLine(line.onOneLine, tool: "binlog-inspect", threshold: logLevel)
                 }
+                options.print.schema?.hints.ignoresCase = lowerCaseTableNames?.ignoresCase
             }
             let files = inputs.compactMap(InputKind.files).flatMap(\.self)
             let output = ResultFile(try OutputFile(path: resultFile, mode: OutputFile.mode(replacing: resultFile, inputs: files)))

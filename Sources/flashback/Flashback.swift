@@ -108,6 +108,9 @@ struct Flashback: ParsableCommand {
             valueName: "file or URL"))
     var schema: String?
 
+    @OptionGroup(title: "Which table is which")
+    var identity: IdentityOptions
+
     @Option(help: ArgumentHelp("File with the password for servers. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
     var passwordFile: String?
 
@@ -177,6 +180,8 @@ struct Flashback: ParsableCommand {
         let outcome: Verdict.Outcome
         undo.rewrite = try filter.rewrite()
         undo.givesNewKeys = noPrimaryKey
+        undo.hints = identity.hints
+        undo.findsRows = target.url != nil
         if let notice = filter.timeZoneNotice { logLine(.notice, notice) }
         undo.passwordFile = passwordFile
         undo.startPosition = filter.startPosition

@@ -20,11 +20,14 @@ struct Undo {
     var maxMemory = 64 << 20
     var temporaryFolder = "/tmp"
     var schema: SchemaStore?
+    var hints = TableHints()
     /// Whether deleted rows come back under new keys from the server. This is for SQL, and for DELETEs only: to undo a change before the
     /// DELETE, the old key is needed.
     var givesNewKeys = false
     /// Whether rows are compared on a server. They are then found by the names of columns, also if ``output`` is a binlog.
     var comparesRows = false
+    /// Whether the work is done on a server, and stops at a row that is missing there.
+    var findsRows = false
     /// Whether the undone transactions must be the last ones of the binlog, and no transaction that is kept may depend on them.
     var mustBeTail = false
     /// Whether the plan is for a ``Rewind``, which also handles triggers and prepared XA transactions.
@@ -69,7 +72,7 @@ struct Undo {
         inputOptions.logLine = logLine
         let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder)
         if let schema { try followDefinitions(in: inputs, files, schema) }
-        let threads = Threads(threadCount, on: queue, options(Plan())) { [output, schema] in
+        let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [output, schema] in
             Examination(findings, queue, isForSQL: output == .sql, schema: schema)
         }
         let meter = showsProgress ? ProgressMeter("flashback: reading", of: InputKind.byteCount(of: inputs)) : nil
@@ -136,6 +139,7 @@ struct Undo {
         let meter = showsProgress ? ProgressMeter("flashback: reading definitions", of: InputKind.byteCount(of: inputs)) : nil
         defer { meter?.end() }
         files.meter = meter
+        schema.hints = hints
         try files.followDefinitions(in: inputs, for: schema)
     }
 
@@ -166,7 +170,9 @@ struct Undo {
         let findings = AlterationFindings()
         let isByName = output == .sql || comparesRows
         do throws(ToolError) {
-            try walk(plan, AlterationOutput(findings, for: isByName ? .names : .places, history, blockedTables: blockedTables))
+            try walk(
+                plan,
+                AlterationOutput(findings, for: isByName ? .names : .places, history, blockedTables: blockedTables, findsRows: findsRows))
         } catch {
             // An obstacle that was found before may also prevent rows from being read.
             guard verdict.outcome != .reversible else { throw error }
@@ -215,7 +221,8 @@ struct Undo {
 
     private func options(_ plan: Plan) -> WalkOptions {
         WalkOptions(
-            filter: rows, rewrite: rewrite, schema: schema, history: plan.history, maxMemory: maxMemory / 4 / threadCount,
+            filter: rows, rewrite: rewrite, schema: schema, history: plan.history, shadows: plan.shadows,
+            maxMemory: maxMemory / 4 / threadCount,
             temporaryFolder: temporaryFolder, blockBytes: blockBytes)
     }
 }

@@ -138,12 +138,12 @@ import ToolArguments
             (.insert, ["DROP TABLE a"], "`shop`.`a` is gone: DROP TABLE a"),
             (
                 .insert, ["DROP TABLE a", "CREATE TABLE a (id INT)"],
-                "`shop`.`a` was dropped, and another table has its name now: DROP TABLE a; CREATE TABLE a (id INT)"
+                "`shop`.`a` was dropped, and another table has its name now: DROP TABLE a; CREATE TABLE a (id INT); if the rows were copied to it, add --rows-copied shop.a"
             ),
             (
                 .insert, ["CREATE TABLE b LIKE a", "RENAME TABLE a TO a_old, b TO a"],
                 "another table took the name of `shop`.`a`, and it is not known whether the rows were copied to it: RENAME TABLE a TO a_old, "
-                    + "b TO a"
+                    + "b TO a; if they were, add --rows-copied shop.a, and if not, --rows-not-copied shop.a"
             ),
             (.insert, ["TRUNCATE TABLE a"], "`shop`.`a` was emptied after the change: TRUNCATE TABLE a"),
         ] as [(Change, [String], String)])

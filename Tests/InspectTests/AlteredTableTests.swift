@@ -206,6 +206,24 @@ import ToolArguments
         #expect(try Self.names(schema, at: 300) == ["id", "w"])
     }
 
+    @Test(
+        "ten times the statements of a log that is read once need at most fifteen times the work, and the last one is still checked",
+        arguments: ["TRUNCATE TABLE t", "ALTER TABLE t ALTER w SET DEFAULT 1", "ALTER TABLE t MODIFY w TINYINT"], [1, .max])
+    func watchedGrowth(statement: String, printedCount: UInt64) throws {
+        func work(_ count: UInt64) throws -> Int {
+            let schema = try Self.watching(Self.today)
+            for number in 0..<count {
+                if number < printedCount { #expect(try Self.names(schema, at: 100 + 2 * number) == ["id", "w"]) }
+                _ = try Self.take(statement, schema, at: 101 + 2 * number, time: 1)
+            }
+            let work = schema.history?.workCount ?? 0
+            // The MODIFY hides whether the column was unsigned, which was reported before.
+            if !statement.contains("MODIFY") { #expect(try Self.take(Self.renaming, schema, at: 100 + 2 * count, time: 1).count == 1) }
+            return work
+        }
+        #expect(try work(200) <= 15 * work(20))
+    }
+
     @Test("if more tables were printed or altered than are kept, this is reported, and columns are printed by their numbers")
     func forgotten() throws {
         let schema = try Self.watching("\(Self.today); CREATE TABLE d.u (id tinyint)", maxBytes: 0)

@@ -56,6 +56,28 @@ import ToolArguments
         #expect(try names(store(Array(both.utf8)), table: "Kunden") == [""])
     }
 
+    @Test("a table with another letter case is another table if the server says so")
+    func significantCase() throws {
+        let store = try store(Array(Self.table.utf8))
+        store.hints.ignoresCase = false
+        #expect(try names(store, table: "Kunden") == [""])
+    }
+
+    @Test("statements that take a migration back are not applied", arguments: ["-- +goose ", "-- +migrate ", "-- migrate:"])
+    func downMigrations(mark: String) throws {
+        let text = """
+            \(mark)Up
+            \(Self.table)
+            \(mark)Down
+            DROP TABLE kunden;
+            \(mark)up
+            ALTER TABLE kunden CHANGE `Größe` size ENUM('big');
+            \(mark)down
+            ALTER TABLE kunden CHANGE size `Größe` ENUM('groß');
+            """
+        #expect(try names(store(Array(text.utf8))) == ["size", "big"])
+    }
+
     @Test("tables that the schema lacks are reported once each, up to a limit")
     func manyMissingTables() throws {
         let told = Told()

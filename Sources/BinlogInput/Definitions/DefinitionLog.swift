@@ -10,19 +10,17 @@ package struct DefinitionLog: Sendable {
     package private(set) var history: TableHistory
     /// The new names of databases.
     private let rewrite: DatabaseRewrite
+    private let mayIgnoreCase: Bool
     /// The place of each file, by its name from ``InputName/normal(_:)``.
     private var places: [String: FilePlace] = [:]
     /// The file that is being read, and its path.
     private var current: (place: FilePlace, path: String) = (FilePlace(number: 0), "")
 
     /// - Parameter tables: the tables of the server at the end of the log; empty if they are not known.
-    package init(today tables: [TableSchema] = [], rewrite: DatabaseRewrite = DatabaseRewrite()) {
+    package init(today tables: [TableSchema] = [], rewrite: DatabaseRewrite = DatabaseRewrite(), hints: TableHints = TableHints()) {
         self.rewrite = rewrite
-        // On some servers, `Orders` and `orders` are the same table, and a statement may use either name. On other servers they are two
-        // tables, and a schema may have both. Without a schema this is not known, so they are treated as two tables.
-        let names = Set(tables.map { "\($0.database.lowercased())\0\($0.name.lowercased())" })
-        let distinct = Set(tables.map { "\($0.database)\0\($0.name)" })
-        history = TableHistory(today: tables, foldsTableNames: !tables.isEmpty && names.count == distinct.count)
+        mayIgnoreCase = hints.ignoresCase != false
+        history = TableHistory(today: tables, ignoresCase: hints.ignoresCase, isCopied: hints.isCopied)
     }
 
     /// Begins the next file, or one that was read before.
@@ -45,15 +43,37 @@ package struct DefinitionLog: Sendable {
     package mutating func take(
         _ query: borrowing QueryEvent, isMariaDB: Bool, at offset: UInt64, gtid: @autoclosure () -> String?
     ) -> Bool {
-        guard let statement = TableStatement(query, isMariaDB: isMariaDB) else { return false }
+        guard let statement = TableStatement(query, isMariaDB: isMariaDB) else {
+            if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) { take(trigger) }
+            return false
+        }
         take(renamed(statement), at: offset, gtid: gtid())
         return true
     }
 
     /// The statement with the new names of databases.
     func renamed(_ statement: TableStatement) -> TableStatement {
-        rewrite.isEmpty ? statement : statement.renamingDatabases { rewrite.newName(of: $0) ?? $0 }
+        rewrite.isEmpty ? statement : statement.renamingDatabases(newName)
     }
+
+    private func newName(of database: String) -> String {
+        if let name = rewrite.newName(of: database) { return name }
+        // `Shop` is `shop` only if the server ignores letter case. The history decides that, so the new name differs in letter case, too.
+        return (mayIgnoreCase ? rewrite.newName(of: database.lowercased())?.uppercased() : nil) ?? database
+    }
+
+    /// - Parameter trigger: has the old names of databases.
+    mutating func take(_ trigger: CopyTrigger) { history.add(trigger.renamingDatabases(newName)) }
+
+    /// Takes a TABLE_MAP that is after the last statement. It may show that an online schema change copies rows.
+    ///
+    /// - Parameter map: has the new name of its database.
+    package mutating func take(_ map: TableMapEvent) {
+        if history.awaitsRows { history.addRows(database: map.database, table: map.table) }
+    }
+
+    /// Like ``take(_:)``, for the names in a TABLE_MAP with the old name of its database.
+    mutating func takeRows(database: String, table: String) { history.addRows(database: newName(of: database), table: table) }
 
     /// - Parameter statement: has the new names of databases.
     mutating func take(_ statement: TableStatement, at offset: UInt64, gtid: String?) {

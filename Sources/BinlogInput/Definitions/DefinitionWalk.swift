@@ -4,8 +4,8 @@ import Log
 import ToolArguments
 
 /// Reads the statements of a log that define tables, before the rows of the log are read. The schema has the definitions of today. To find
-/// the definition of a table at an earlier time, all later changes of the table must be known. This reads event headers and QUERY events,
-/// and skips everything else.
+/// the definition of a table at an earlier time, all later changes of the table must be known. This reads event headers and QUERY events.
+/// It skips everything else, unless an online schema change has begun and has not copied any rows yet.
 ///
 ///     let log = DefinitionWalk.read([.file("binlog.000012"), .file("binlog.000013")], into: log, meter: nil, logLine: logLine)
 package struct DefinitionWalk {
@@ -177,11 +177,39 @@ package struct DefinitionWalk {
             identity.removeAll(keepingCapacity: true)
             walk.reader.head.withUnsafeBytes { identity.append(contentsOf: $0) }
         case .query, .queryCompressed: try takeStatement(header, &walk)
+        case .tableMap where log.history.awaitsRows: try takeTable(walk.reader.head, walk.description)
+        case .transactionPayload where log.history.awaitsRows: try takePayload(&walk)
         case .rotate where !header.flags.contains(.artificial) && walk.entry == nil:
             nextFile = try RotateEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).fileName.string
         default: break
         }
         return true
+    }
+
+    /// - Parameter event: a TABLE_MAP, at least up to the end of the table's name.
+    private mutating func takeTable(_ event: RawSpan, _ format: FormatDescriptionEvent?) throws(CodecError) {
+        var reader = ByteReader(event)
+        // The id is followed by two bytes of flags, and each name by a zero.
+        try reader.skip(EventHeader.byteCount + (format?.postHeaderLength(of: .tableMap) == 6 ? 4 : 6) + 2)
+        var names: [String] = []
+        for _ in 0..<2 {
+            let count = Int(try reader.uint8())
+            let start = reader.offset
+            try reader.skip(count + 1)
+            names.append(event.extracting(start..<start + count).string)
+        }
+        log.takeRows(database: names[0], table: names[1])
+    }
+
+    /// Takes the tables of a compressed transaction, up to its first rows. A transaction that copies rows has no others before them.
+    private mutating func takePayload(_ walk: inout FileWalk) throws(CodecError) {
+        guard try walk.loadStatement() else { return }
+        let payload = try TransactionPayloadEvent(decoding: walk.reader.head, checksum: walk.reader.checksum)
+        var reader = try TransactionPayloadReader(payload)
+        var input = ByteReader(payload.payload)
+        while case .event(let header) = try reader.next(&input), header.rowsType == nil {
+            if header.type == .tableMap { try takeTable(reader.event, walk.description) }
+        }
     }
 
     private mutating func takeStatement(_ header: EventHeader, _ walk: inout FileWalk) throws(CodecError) {

@@ -73,7 +73,7 @@ extension DefinitionReader {
     }
 
     /// The columns of `PRIMARY KEY (…)`.
-    private mutating func primaryKey() throws(SQLError) -> [TableSchema.KeyPart] {
+    mutating func primaryKey() throws(SQLError) -> [TableSchema.KeyPart] {
         while !isSymbol(.openParenthesis) {
             if token.kind == .end || isSymbol(.comma) { return [] }
             try advance()

@@ -3,9 +3,10 @@ extension TableSchema {
     /// TABLE.
     ///
     /// The database is the one before the table's name, or that of the last USE. Triggers and foreign keys are included if the text creates
-    /// them, too. Everything else is skipped.
+    /// them, too. Statements that alter, rename or drop tables are applied in their order, as in a file of migrations. Everything else is skipped.
     ///
-    /// - Throws: ``CodecError`` if a quote or a comment is not closed, or if a CREATE TABLE is not one that a server prints.
+    /// - Throws: ``CodecError`` if a quote or a comment is not closed, if a CREATE TABLE is not one that a server prints, or if it is not known
+    ///   what a statement does to the tables.
     public static func tables(parsing text: [UInt8]) throws(CodecError) -> [TableSchema] {
         var parser = SchemaParser(text)
         do { return try parser.tables() } catch {
@@ -25,64 +26,117 @@ extension ColumnSchema {
     }
 }
 
-/// Reads the tables out of a dump.
+/// Reads the tables out of a dump, or out of a file of migrations.
 private struct SchemaParser {
     var reader: DefinitionReader
-    private var triggers: [(table: TableName, name: String)] = []
-    /// Foreign keys that an ALTER TABLE after the CREATE TABLE adds.
-    private var addedKeys: [(table: TableName, key: ForeignKey)] = []
+    private let text: [UInt8]
+    private var made = ScriptedTables()
+    /// The text that ends a statement, if the client's command DELIMITER has set another one than `;`.
+    private var delimiter: ArraySlice<UInt8>?
+    /// The names of the procedures that alter tables, in lowercase.
+    private var alteringProcedures: Set<String> = []
+    /// Whether a string since the last EXECUTE contains a statement that alters a table.
+    private var hasQuotedChange = false
 
-    init(_ text: [UInt8]) { reader = DefinitionReader(text) }
+    init(_ text: [UInt8]) {
+        self.text = text
+        reader = DefinitionReader(text)
+    }
 
     mutating func tables() throws(SQLError) -> [TableSchema] {
-        var tables: [TableSchema] = []
-        var isFirst = true
+        // The first word of the current statement; nil between statements.
+        var verb: String?
         try reader.advance()
         while reader.token.kind != .end {
-            if isFirst, reader.isWord("use") {
-                try reader.advance()
-                if let name = reader.name { reader.database = name }
-            } else if reader.isWord("create") {
-                try reader.advance()
-                try reader.skip(anyOf: ["or", "replace"])
-                if reader.isWord("definer") { try skipDefiner() }
-                if try reader.skip("table") {
-                    if let table = try table() { tables.append(table) }
-                } else if try reader.skip("trigger") {
-                    try trigger()
-                }
-                isFirst = false
-                continue
-            } else if isFirst, reader.isWord("alter") {
-                try reader.advance()
-                if try reader.skip("table") { try alteration() }
+            let (word, start) = (reader.word, reader.token.start)
+            if try takeStatement(word, isFirst: verb == nil) {
+                verb = nil
                 continue
             }
-            isFirst = reader.isSymbol(.semicolon)
-            if reader.token.kind != .end { try reader.advance() }
+            if verb == nil { verb = word ?? "" }
+            if case .string(let string) = reader.token.kind, ["set", "select", "prepare", "execute"].contains(verb) {
+                hasQuotedChange = hasQuotedChange || Self.mayAlter(string)
+            }
+            if verb == "execute", hasQuotedChange { throw refusal(at: start, "it runs a statement that a string contains") }
+            if reader.isSymbol(.semicolon) { verb = nil }
+            try reader.advance()
         }
-        let triggers = Dictionary(grouping: triggers, by: \.table)
-        let addedKeys = Dictionary(grouping: addedKeys, by: \.table)
-        for index in tables.indices {
-            let name = TableName(database: tables[index].database, table: tables[index].name)
-            tables[index].triggers = triggers[name, default: []].map(\.name)
-            tables[index].foreignKeys += addedKeys[name, default: []].map(\.key)
-        }
-        return tables
+        return made.tables
     }
 
-    /// Moves to the word for the kind of object that is created.
-    private mutating func skipDefiner() throws(SQLError) {
-        let kinds = ["trigger", "procedure", "function", "event", "view", "sql", "aggregate"]
-        while !reader.isAtEnd, !kinds.contains(where: reader.isWord) { try reader.advance() }
+    /// Reads the statement that begins here, if it matters. The output of SHOW CREATE TABLE has other words before a statement, and no `;`.
+    ///
+    /// - Parameter isFirst: Whether the last statement has ended.
+    private mutating func takeStatement(_ word: String?, isFirst: Bool) throws(SQLError) -> Bool {
+        let start = reader.token.start
+        switch word {
+        case "create": try create()
+        case "alter", "drop", "rename": return try change()
+        case "use" where isFirst:
+            try reader.advance()
+            if let name = reader.name { reader.database = name }
+            return false
+        case "delimiter" where isFirst:
+            let rest = text[reader.token.end...].drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }.prefix { !$0.isSQLSpace }
+            delimiter = rest.isEmpty || rest == [UInt8(ascii: ";")] ? nil : rest
+            repeat { try reader.advance() } while reader.token.kind != .end && reader.token.start < rest.endIndex
+        case "call" where isFirst:
+            try reader.advance()
+            guard let name = try reader.takeTableName(), alteringProcedures.contains(name.table.lowercased()) else { return true }
+            throw refusal(at: start, "it calls a procedure that alters tables")
+        default: return false
+        }
+        return true
     }
 
-    /// Reads the table whose name begins here; nil if it has no list of columns.
-    private mutating func table() throws(SQLError) -> TableSchema? {
+    /// The error for a statement that may change tables in an unknown way.
+    private func refusal(at start: Int, _ reason: String) -> SQLError {
+        let lineStart = text[..<start].lastIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: ";") }.map { $0 + 1 } ?? 0
+        let statement = text[lineStart...].prefix(2 * StatementExcerpt.maxBytes).prefix { $0 != UInt8(ascii: ";") }.drop(
+            while: \.isSQLSpace)
+        let line = 1 + text[..<start].count { $0 == UInt8(ascii: "\n") }
+        let excerpt = StatementExcerpt.text(of: Array(statement), SQLTokenizer.Mode())
+        return reader.unexpected("the statement in line \(line) cannot be applied, because \(reason): \(excerpt)")
+    }
+
+    private static func mayAlter(_ text: String) -> Bool {
+        let words = text.lowercased().split(whereSeparator: \.isWhitespace)
+        return zip(words, words.dropFirst()).contains { ($0 == "alter" || $0 == "rename") && $1 == "table" }
+    }
+
+    // MARK: - CREATE
+
+    private mutating func create() throws(SQLError) {
+        try reader.advance()
+        let kind = try reader.skipToKindOfObject()
+        guard ["table", "trigger", "procedure", "function", "event"].contains(kind) else { return }
+        try reader.advance()
+        switch kind {
+        case "table": try table()
+        case "trigger":
+            guard let (name, table) = try reader.triggerHead() else { return }
+            made.addTrigger(name, on: table)
+            _ = try skipProgram()
+        default:
+            try reader.skip(anyOf: ["if", "not", "exists"])
+            // A privilege such as CREATE EVENT, or a title, has no parameters and no schedule.
+            guard let name = try reader.takeTableName(), reader.isSymbol(.openParenthesis) || reader.isWord("on") else { return }
+            if try skipProgram() { alteringProcedures.insert(name.table.lowercased()) }
+        }
+    }
+
+    /// Reads the table whose name begins here.
+    private mutating func table() throws(SQLError) {
+        let keepsExisting = reader.isWord("if")
         try reader.skip(anyOf: ["if", "not", "exists"])
-        guard let name = try reader.takeTableName(), reader.isSymbol(.openParenthesis) else { return nil }
+        guard let name = try reader.takeTableName() else { return }
+        if reader.isSymbol(.openParenthesis), try reader.next().word == "like" { try reader.advance() }
+        guard reader.isSymbol(.openParenthesis) else {
+            let model = try reader.skip("like") ? try reader.takeTableName() : nil
+            return made.create(name, like: model, keepsExisting: keepsExisting)
+        }
         var definition = try reader.elements(ofTable: name.table)
-        while !reader.isAtEnd, !reader.isSymbol(.star), !reader.isWord("create") {
+        while !reader.isAtEnd, !reader.isSymbol(.star), !["create", "alter", "drop", "rename"].contains(reader.word) {
             if let charset = try reader.charsetOption() {
                 definition.charset = definition.charset ?? charset
             } else {
@@ -90,35 +144,115 @@ private struct SchemaParser {
                 try reader.advance()
             }
         }
-        return definition.schema(named: name)
+        made.create(name, definition, keepsExisting: keepsExisting)
     }
 
-    /// Reads the part after CREATE TRIGGER, up to the name of its table.
-    private mutating func trigger() throws(SQLError) {
-        try reader.skip(anyOf: ["if", "not", "exists"])
-        guard let trigger = try reader.takeTableName() else { return }
-        while !reader.isAtEnd, !reader.isWord("on") { try reader.advance() }
-        guard try reader.skip("on"), var table = try reader.takeTableName() else { return }
-        // A trigger is in its table's database.
-        if table.database.isEmpty { table.database = trigger.database }
-        triggers.append((table, trigger.table))
+    /// Moves past the rest of a trigger, a routine or an event. Their statements do not run when they are created.
+    ///
+    /// - Returns: Whether one of these statements may alter a table.
+    private mutating func skipProgram() throws(SQLError) -> Bool {
+        var (depth, alters) = (0, false)
+        var previous: String?
+        while reader.token.kind != .end {
+            let token = reader.token
+            let isLast = delimiter.map { ends(token, $0) } ?? (depth <= 0 && reader.isSymbol(.semicolon))
+            // The output of SHOW CREATE TRIGGER has nothing at its end.
+            if delimiter == nil, depth <= 0, reader.isWord("create") { break }
+            let word = previous == "." ? nil : token.word
+            if case .string(let string) = token.kind, Self.mayAlter(string) { alters = true }
+            if word == "table", previous == "alter" || previous == "rename" { alters = true }
+            // Only BEGIN and CASE are counted, because IF and REPEAT are also functions.
+            if word == "begin" || word == "case" && previous != "end" { depth += 1 }
+            if word == "end" { depth -= 1 }
+            if previous == "end", ["if", "loop", "while", "repeat"].contains(word) { depth += 1 }
+            previous = reader.isSymbol(.dot) ? "." : word
+            try reader.advance()
+            if isLast { break }
+        }
+        return alters
     }
 
-    /// Reads the part after ALTER TABLE, for the foreign keys that it adds.
-    private mutating func alteration() throws(SQLError) {
-        guard let table = try reader.takeTableName() else { return }
+    /// Whether a delimiter begins in a token. `END$$` is one word.
+    private func ends(_ token: SQLToken, _ delimiter: ArraySlice<UInt8>) -> Bool {
+        switch token.kind {
+        case .string, .quotedName: false
+        default: (token.start..<token.end).contains { text[$0...].starts(with: delimiter) }
+        }
+    }
+
+    // MARK: - ALTER, DROP and RENAME
+
+    /// Applies the statement that begins here; returns false if it is not about tables or triggers.
+    private mutating func change() throws(SQLError) -> Bool {
+        let (beginning, verb) = (reader, reader.word)
+        var head = reader
+        try head.advance()
+        try head.skip(anyOf: ["online", "offline", "ignore"])
+        let kind = head.word
+        guard kind == "table" || kind == "tables" || verb == "drop" && ["database", "schema", "trigger"].contains(kind) else {
+            return false
+        }
+        try head.advance()
+        let mayBeMissing = head.isWord("if")
+        try head.skip(anyOf: ["if", "exists"])
+        let name = try head.takeTableName()
+        reader = head
+        if kind == "trigger" {
+            if let name { made.dropTrigger(name) }
+            return true
+        }
+        let actions: [TableStatement.Action]
+        let keys: ScriptedTables.KeyChanges
+        do throws(SQLError) {
+            actions = try TableStatementParser.actions(at: beginning)
+            keys = try keyChanges(in: name?.database ?? "")
+        } catch { throw refusal(at: beginning.token.start, error.message) }
+        if verb == "alter", let name {
+            let edits = actions.flatMap { if case .alter(_, let edits) = $0 { edits } else { [ColumnEdit]() } }
+            do throws(TableLayout.Misfit) { try made.alter(name, edits, keys) } catch {
+                throw refusal(at: beginning.token.start, error.reason)
+            }
+        }
+        for action in actions {
+            switch action {
+            case .rename(let name, let newName, _): made.rename(name, to: newName)
+            case .drop(let name): made.drop(name, mayBeMissing: mayBeMissing)
+            case .dropDatabase(let name): made.dropDatabase(name)
+            default: break
+            }
+        }
+        return true
+    }
+
+    /// Reads the rest of a statement, for the keys that it adds and drops.
+    private mutating func keyChanges(in database: String) throws(SQLError) -> ScriptedTables.KeyChanges {
+        var changes = ScriptedTables.KeyChanges()
         var constraint = ""
         while !reader.isAtEnd {
-            if reader.isWord("foreign") {
+            if try reader.skip("drop") {
+                if try reader.skip("primary") {
+                    changes.primaryKey = changes.primaryKey ?? []
+                } else if reader.isWord("foreign") || reader.isWord("constraint") {
+                    try reader.skip(anyOf: ["foreign", "constraint", "key", "if", "exists"])
+                    if let name = reader.name { changes.dropped.insert(name.lowercased()) }
+                }
+            } else if reader.isWord("foreign") {
                 var key = try reader.foreignKey(named: constraint)
-                if key.parentDatabase.isEmpty { key.parentDatabase = table.database }
-                addedKeys.append((table, key))
+                if key.parentDatabase.isEmpty { key.parentDatabase = database }
+                changes.added.append(key)
                 constraint = ""
+            } else if reader.isWord("primary") {
+                // Without a list of columns, it is a part of a column's definition.
+                try reader.advance()
+                try reader.skip(anyOf: ["key", "using", "btree", "hash"])
+                if reader.isSymbol(.openParenthesis) { changes.primaryKey = try reader.primaryKey() }
             } else if try reader.skip("constraint") {
                 constraint = reader.isWord("foreign") ? "" : reader.name ?? ""
             } else {
+                if reader.isSymbol(.comma) { constraint = "" }
                 try reader.advance()
             }
         }
+        return changes
     }
 }

@@ -13,34 +13,31 @@ extension TableHistory {
         throw TableLineage.Gap("the log has more definitions of tables than are kept", by: statements.count - 1)
     }
 
-    private static let droppedUnseen = "the table was dropped since, and the log does not have the statement that created it"
-
     /// The columns according to the statements of the log and today's schema.
     private func describedLayout(of map: TableMapEvent, after count: Int) throws(TableLineage.Gap) -> TableLayout {
         let name = name(map.database, map.table)
         var forward = Result<TableLayout, TableLineage.Gap>.failure(TableLineage.unseen)
-        var backward: Result<TableLayout, TableLineage.Gap>
+        let backward: Result<TableLayout, TableLineage.Gap>
         switch lives.find(name, after: count) {
-        case .unchanged: backward = today(name)
+        case .unchanged: backward = today(name).layout
         case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
         case .gone(let statement): throw TableLineage.Gap("the log does not say what the table was before that", by: statement)
         case .life(let life):
-            forward = lives.lives[life].origin
-            for step in lives.lives[life].steps where step.statement < count { forward = forward.applying(step) }
-            let path = lives.path(of: life, after: count)
-            let last = lives.lives[path.life]
-            backward = last.end.map { .failure(TableLineage.Gap(Self.droppedUnseen, by: $0)) } ?? today(last.name)
-            for step in path.steps.reversed() { backward = backward.undoing(step) }
+            forward = lives.forward(life, after: count)
+            backward = lives.backward(life, after: count, today: today)
         }
         let layout = try Self.agreed(forward, backward)
         do throws(TableLayout.Misfit) { return try layout.fitted(to: map) } catch { throw TableLineage.Gap(error.reason) }
     }
 
-    private func today(_ name: TableName) -> Result<TableLayout, TableLineage.Gap> {
+    /// The columns of a table today.
+    func today(_ name: TableName) -> TableLineage.Past {
         guard let schema = schema(of: name) else {
-            return .failure(TableLineage.Gap(today.isEmpty ? "no schema of today is known" : "the schema of today does not have the table"))
+            let reason = today.isEmpty ? "no schema of today is known" : "the schema of today does not have the table"
+            return TableLineage.Past(layout: .failure(TableLineage.Gap(reason)))
         }
-        return .success(TableLayout(columns: schema.withPeriodColumns.columns.map { TableLayout.Column($0) }))
+        let layout = TableLayout(columns: schema.withPeriodColumns.columns.map { TableLayout.Column($0) })
+        return TableLineage.Past(layout: .success(layout), revisions: schema.isVersioned ? [] : schema.revisions[...])
     }
 
     /// Combines the columns that were found forward and backward. If only one way has found them, they are used.

@@ -3,18 +3,19 @@ extension TableHistory {
         try checkFull()
         let firstName = name(map.database, map.table)
         var lastName = firstName
-        var steps: [TableLineage.Step] = []
+        var legs: [TableLineage.Leg] = []
         var emptied: Int?
         switch lives.find(lastName, after: count) {
         case .unchanged: break
         case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
         case .gone(let statement): return dropped(by: statement, lastName, after: count)
         case .life(let life):
-            if let statement = lives.replacement(of: life, named: firstName, after: count) { return .replaced(by: statements[statement]) }
-            let table = lives.lives[life]
+            let course = course(of: life, named: firstName, after: count)
+            if let statement = course.replacement { return .replaced(by: statements[statement]) }
+            let table = lives.lives[course.life]
             if let end = table.end { return dropped(by: end, lastName, after: count) }
-            steps = table.steps.filter { $0.statement >= count }
-            emptied = table.emptied.flatMap { $0 >= count ? $0 : nil }
+            legs = course.legs
+            emptied = course.emptyings.values.max()
             lastName = table.name
         }
         let schema = schema(of: lastName)?.withPeriodColumns
@@ -24,14 +25,12 @@ extension TableHistory {
             guard schema == nil else { throw error }
             beginning = TableLayout(numbered: map)
         }
-        var end = Result<TableLayout, TableLineage.Gap>.success(beginning.untouched)
-        for step in steps { end = end.applying(step) }
-        var layout = try end.get()
+        var layout = try lives.applying(legs, to: beginning.untouched)
         if let schema {
             let visible = layout.columns.indices.filter { !layout.columns[$0].isHidden }
             guard visible.map({ layout.columns[$0].key }) == schema.columns.map({ $0.name.lowercased() }) else {
                 throw TableLineage.Gap(
-                    steps.isEmpty
+                    legs.isEmpty
                         ? "the schema of today has other columns, and no statement of the log says why"
                         : "the statements of the log lead to other columns than the schema of today has")
             }

@@ -20,7 +20,9 @@
 /// Columns are compared without letter case, as servers do. Tables are compared exactly. A server with lower_case_table_names set to 1 or 2 has
 /// one table for `Orders` and `orders`, and its statements may use either name. Set `foldsTableNames` for such a server.
 ///
-/// An answer takes more time the more statements have changed the table, so callers should keep it with the table's id.
+/// The rows of a table are followed into the copy that an online schema change puts in its place, if the log shows that they were copied.
+///
+/// An answer takes much longer than reading a TABLE_MAP, so callers should keep it with the table's id.
 public struct TableHistory: Sendable {
     /// The most memory, by a rough estimate, for all statements and the columns that they define. If they need more, nothing is known of any
     /// table.
@@ -28,8 +30,16 @@ public struct TableHistory: Sendable {
 
     private(set) var statements: [LoggedStatement] = []
     private(set) var lives = TableLineage()
-    let today: [TableName: TableSchema]
-    private let foldsTableNames: Bool
+    private(set) var today: [TableName: TableSchema]
+    private var foldsTableNames: Bool
+    /// Whether nothing has shown yet if the server ignores the letter case of table names.
+    private(set) var doubtsCase = false
+    /// If ``doubtsCase``: the history of a server that ignores letter case. There is at most one, and none while all names are in lowercase.
+    private(set) var folded: [TableHistory] = []
+    /// Whether ``today`` may have a name in lowercase that has capitals in the log, as in a dump from another server.
+    private var mayLackCapitals = false
+    /// Whether the rows of a table were copied to the next table with its name, according to the user; nil to let the log decide.
+    private(set) var isCopied: @Sendable (_ database: String, _ table: String) -> Bool? = { _, _ in nil }
     /// The new names that RENAME gave to tables, by the same names in lowercase. Empty unless table names are compared without letter case.
     private(set) var spellings: [TableName: TableName] = [:]
     /// Estimated bytes that the statements take in memory.
@@ -47,6 +57,28 @@ public struct TableHistory: Sendable {
         self.today = Dictionary(today.map { (Self.name($0.database, $0.name, isFolded: foldsTableNames), $0) }) { $1 }
     }
 
+    /// - Parameters:
+    ///   - ignoresCase: Whether the server ignores the letter case of table names. If this is nil and the log does not show it either, every
+    ///     answer that depends on it is unknown.
+    ///   - isCopied: Whether the rows of a table were copied to the next table with its name; nil to let the log decide.
+    package init(today: [TableSchema], ignoresCase: Bool?, isCopied: @escaping @Sendable (_ database: String, _ table: String) -> Bool?) {
+        self.init(today: today, foldsTableNames: ignoresCase ?? false)
+        self.isCopied = isCopied
+        guard ignoresCase == nil else { return }
+        // Two tables whose names differ only in letter case show that it matters.
+        doubtsCase = Set(self.today.keys.map(\.folded)).count == self.today.count
+        mayLackCapitals = doubtsCase
+        if doubtsCase, self.today.keys.contains(where: { $0 != $0.folded }) { folded = [folding] }
+    }
+
+    /// The same history for a server that ignores letter case. All names in its statements must be in lowercase.
+    private var folding: TableHistory {
+        var history = self
+        (history.foldsTableNames, history.doubtsCase) = (true, false)
+        history.today = Dictionary(today.map { ($0.key.folded, $0.value) }) { $1 }
+        return history
+    }
+
     /// Adds the next statement of the log.
     ///
     /// - Parameters:
@@ -55,14 +87,32 @@ public struct TableHistory: Sendable {
     ///   - place: Where to find the statement in the binlog: file, byte, GTID.
     public mutating func add(_ statement: TableStatement, at order: UInt64, place: String) {
         guard !isFull else { return }
+        if doubtsCase, statement.showsThatCaseMatters { (doubtsCase, folded) = (false, []) }
+        if doubtsCase, folded.isEmpty, statement.actions.contains(where: { $0 != $0.folded }) { folded = [folding] }
+        for index in folded.indices { folded[index].add(statement, at: order, place: place) }
         let order = max(order, statements.last?.order ?? 0)
         statements.append(LoggedStatement(order: order, place: place, excerpt: statement.excerpt))
         byteCount += statement.byteEstimate + place.utf8.count
         guard !isFull else { return }
-        for action in statement.actions {
-            if foldsTableNames, case .rename(_, let name, _) = action { spellings[name.folded] = name }
-            lives.take(foldsTableNames ? action.folded : action, statements.count - 1, threadID: statement.threadID)
-        }
+        if foldsTableNames { for case .rename(_, let name, _) in statement.actions { spellings[name.folded] = name } }
+        lives.take(
+            foldsTableNames ? statement.actions.map(\.folded) : statement.actions, statements.count - 1, threadID: statement.threadID)
+    }
+
+    /// Adds the trigger that the next statement of the log creates.
+    package mutating func add(_ trigger: CopyTrigger) {
+        for index in folded.indices { folded[index].add(trigger) }
+        let (source, target) = (trigger.source, trigger.target)
+        lives.takeTrigger(on: name(source.database, source.table), into: name(target.database, target.table), isOfTool: trigger.isOfTool)
+    }
+
+    /// Whether an online schema change has a shadow table without rows. Only then ``addRows(database:table:)`` has an effect.
+    package var awaitsRows: Bool { !lives.unfilled.isEmpty || folded.contains(where: \.awaitsRows) }
+
+    /// Adds a TABLE_MAP that is after the last statement.
+    package mutating func addRows(database: String, table: String) {
+        for index in folded.indices { folded[index].addRows(database: database, table: table) }
+        lives.takeRows(of: name(database, table), after: statements.count)
     }
 
     /// Whether a statement after a position changed the table's columns, its name or its rows, or dropped it. This is cheap.
@@ -72,7 +122,12 @@ public struct TableHistory: Sendable {
         guard let last = statements.last else { return false }
         guard !isFull else { return true }
         guard last.order > order else { return false }
-        return lives.hasChanged(name(database, table), after: count(upTo: order))
+        let (one, other) = readings(database, table, at: order)
+        return one.hasChanged(database, table, order) || other?.hasChanged(database, table, order) == true
+    }
+
+    private func hasChanged(_ database: String, _ table: String, _ order: UInt64) -> Bool {
+        isFull || lives.hasChanged(name(database, table), after: count(upTo: order))
     }
 
     /// Fills in what the event does not contain about the table's columns, as they were at that time.
@@ -84,6 +139,15 @@ public struct TableHistory: Sendable {
     ///   - order: The event's position, in the numbering of ``add(_:at:place:)``.
     /// - Throws: ``SchemaGap`` if it is not known which columns the table had; the event is left as it was.
     public func complete(_ map: inout TableMapEvent, at order: UInt64) throws(SchemaGap) {
+        let (one, other) = readings(map.database, map.table, at: order)
+        if let other, (try? one.completed(map, at: order))?.columns != (try? other.completed(map, at: order))?.columns {
+            throw other.caseGap(for: map, at: order)
+        }
+        map = try one.completed(map, at: order)
+    }
+
+    private func completed(_ map: TableMapEvent, at order: UInt64) throws(SchemaGap) -> TableMapEvent {
+        var map = map
         let layout: TableLayout
         do throws(TableLineage.Gap) { layout = try self.layout(of: map, after: count(upTo: order)) } catch { throw gap(error) }
         for column in layout.columns {
@@ -93,7 +157,8 @@ public struct TableHistory: Sendable {
         }
         let name = name(map.database, map.table)
         // The key is that of today, if nothing has changed since.
-        if !hasChanged(database: map.database, table: map.table, since: order) { schema(of: name)?.applyKey(to: &map) }
+        if !hasChanged(map.database, map.table, order) { schema(of: name)?.applyKey(to: &map) }
+        return map
     }
 
     /// What happened to a table that has changed: a statement has changed it since the event, or today's schema does not agree with the event.
@@ -104,7 +169,10 @@ public struct TableHistory: Sendable {
     ///   - order: The event's position.
     public func change(of map: TableMapEvent, at order: UInt64) -> TableFate? {
         let hasChanged = hasChanged(database: map.database, table: map.table, since: order)
-        guard hasChanged || schema(of: name(map.database, map.table))?.describes(map) == false else { return nil }
+        if !hasChanged {
+            let history = readings(map.database, map.table, at: order).0
+            guard history.schema(of: history.name(map.database, map.table))?.describes(map) == false else { return nil }
+        }
         let fate = fate(of: map, at: order)
         if !hasChanged, case .exists(let today) = fate, today.isSame(as: map) { return nil }
         return fate
@@ -114,7 +182,19 @@ public struct TableHistory: Sendable {
     ///
     /// - Parameter order: The position at which the table has this name.
     public func lastChange(database: String, table: String, since order: UInt64) -> LoggedStatement? {
-        lives.lastChange(of: name(database, table), after: count(upTo: order)).map { statements[$0] }
+        let (one, other) = readings(database, table, at: order)
+        return [one, other].compactMap { $0?.lastChange(database, table, order) }.max { $0.order < $1.order }
+    }
+
+    private func lastChange(_ database: String, _ table: String, _ order: UInt64) -> LoggedStatement? {
+        let (name, count) = (name(database, table), count(upTo: order))
+        switch lives.find(name, after: count) {
+        case .unchanged: return nil
+        case .none(let statement), .gone(let statement): return statements[statement]
+        case .life(let life):
+            let last = lives.lives[course(of: life, named: name, after: count).life].lastChange
+            return last >= 0 ? statements[last] : nil
+        }
     }
 
     /// What happened to a table and its columns.
@@ -123,6 +203,13 @@ public struct TableHistory: Sendable {
     ///   - map: The event as it was read, or completed.
     ///   - order: The event's position.
     public func fate(of map: TableMapEvent, at order: UInt64) -> TableFate {
+        let (one, other) = readings(map.database, map.table, at: order)
+        let fate = one.fate(map, order)
+        guard let other, other.fate(map, order) != fate else { return fate }
+        return .unknown(other.caseGap(for: map, at: order))
+    }
+
+    private func fate(_ map: TableMapEvent, _ order: UInt64) -> TableFate {
         do throws(TableLineage.Gap) { return try fate(of: map, after: count(upTo: order)) } catch { return .unknown(gap(error)) }
     }
 
@@ -132,14 +219,7 @@ public struct TableHistory: Sendable {
     var isFull: Bool { byteCount + lives.byteCount > maxBytes }
 
     /// How many statements the log has up to a position.
-    private func count(upTo order: UInt64) -> Int {
-        var (low, high) = (0, statements.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if statements[middle].order <= order { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
+    func count(upTo order: UInt64) -> Int { statements.count(before: { $0.order > order }) }
 
     private func gap(_ gap: TableLineage.Gap) -> SchemaGap {
         SchemaGap(reason: gap.reason, statement: gap.statement.map { statements[$0] })
@@ -154,6 +234,7 @@ public struct TableHistory: Sendable {
 
     func schema(of name: TableName) -> TableSchema? {
         // The text of SHOW CREATE TABLE does not name the table's database.
-        today[name] ?? today[TableName(database: "", table: name.table)]
+        func find(_ name: TableName) -> TableSchema? { today[name] ?? today[TableName(database: "", table: name.table)] }
+        return find(name) ?? (mayLackCapitals ? find(name.folded) : nil)
     }
 }

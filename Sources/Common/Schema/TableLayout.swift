@@ -48,7 +48,7 @@ struct TableLayout: Hashable, Sendable {
     /// The charset of new columns that do not name one; nil if it is not known.
     var charset: Charset?
     /// The statement that dropped a column, by the column's ``Column/origin``. Columns without an origin are not included.
-    private(set) var dropped: [Int: Int] = [:]
+    var dropped: [Int: Int] = [:]
     /// The last statement that changed the primary key.
     private(set) var rekeyed: Int?
 

@@ -15,6 +15,9 @@ struct TableLineage: Sendable {
         }
     }
 
+    /// The columns of a table, or why they are not known.
+    typealias Layouts = Result<TableLayout, Gap>
+
     struct Step: Sendable {
         var statement: Int
         /// What ALTER TABLE changed; a reason if that is not understood.
@@ -25,30 +28,36 @@ struct TableLineage: Sendable {
         /// The last name that the table had.
         var name: TableName
         /// The columns that the table had at first.
-        var origin: Result<TableLayout, Gap>
+        var origin: Layouts
         /// The columns that it has after the last statement.
-        var latest: Result<TableLayout, Gap>
-        /// Whether the same columns are stored elsewhere, too: in ``origin``, or in a table that was created LIKE this one.
+        var latest: Layouts
+        /// Whether the same columns are stored elsewhere, too: in ``origin``, in ``marks``, or in a table that was created LIKE this one.
         var isLatestShared = true
         /// The statements that changed its columns.
         var steps: [Step] = []
-        /// The numbers of the statement that created it, of the one that dropped it, of the last one that removed or added rows without row
-        /// events, and of the last one that changed anything.
+        /// The columns after every ``TableLineage/stride`` steps.
+        var marks: [Layouts] = []
+        /// The numbers of the statement that created it, of the one that dropped it, and of the last one that changed anything.
         var birth: Int?
         var end: Int?
-        var emptied: Int?
         var lastChange: Int
-        /// The table that it was created LIKE.
+        /// The numbers of the statements that removed or added rows without row events.
+        var emptyings: [TableStatement.Emptying: [Int]] = [:]
+        /// The table whose definition it was created with.
         var model: Int?
-        /// A copy that was created LIKE this table and got its name later. The columns of the copy show those of this table. It is not known
-        /// whether the copy has the rows.
-        var successor: Successor?
-    }
+        /// Whether its CREATE TABLE spells out the definition of ``model``, instead of saying LIKE.
+        var repeatsModel = false
+        /// The table whose rows an online schema change copies into it, and the position from which it has rows.
+        var source: Int?
+        var filledAfter: Int?
+        /// The names that it left to other tables, and those that it got from others, in the order in which they were taken.
+        var handovers: [Handover] = []
+        var inherited: [Handover] = []
+        /// The first table that has this one as its ``model`` and got one of its names.
+        var twin: Int?
 
-    struct Successor: Sendable {
-        var life: Int
-        /// The statement that renamed both.
-        var statement: Int
+        /// How many of its steps are before a position.
+        func stepCount(before count: Int) -> Int { steps.count(before: { $0.statement >= count }) }
     }
 
     /// The table that has a name from a position on.
@@ -76,6 +85,11 @@ struct TableLineage: Sendable {
     /// Estimated bytes that all columns take in memory. Columns that several tables share are counted once.
     private(set) var byteCount = 0
     private var temporaries: Set<TemporaryName> = []
+    /// The names of the tables that tools for online schema changes have created for their work.
+    private(set) var shadows: Set<TableName> = []
+    /// The tables that have a ``Life/source``, but no rows yet.
+    private(set) var unfilled: Set<Int> = []
+    private(set) var memo = Memo()
 
     static let unseen = Gap("the log does not have the statement that created the table")
 
@@ -96,7 +110,7 @@ struct TableLineage: Sendable {
         guard let database = databases[name.database] else { return .unchanged }
         let holders = database.holders[name.table] ?? []
         if let holder = holders.last(notAfter: count) { return holder.life.map { .life($0) } ?? .none(holder.after - 1) }
-        let nextClearing = database.clearings.first { $0 >= count }
+        let nextClearing = database.clearings[database.clearings.count(before: { $0 >= count })...].first
         let next = [nextClearing, holders.first.map { $0.after - 1 }].compactMap(\.self).min()
         return next.map { .gone($0) } ?? .unchanged
     }
@@ -110,16 +124,10 @@ struct TableLineage: Sendable {
         return lives[life].lastChange >= count
     }
 
-    /// The last statement that concerns the table that has the name at a position. It is before the position if no later statement concerns the
-    /// table.
-    func lastChange(of name: TableName, after count: Int) -> Int? {
-        switch find(name, after: count) {
-        case .unchanged: return nil
-        case .none(let statement), .gone(let statement): return statement
-        case .life(let life):
-            let last = lives[path(of: life, after: count).life].lastChange
-            return last >= 0 ? last : nil
-        }
+    /// Whether the log shows that no table has the name at a position.
+    func isAbsent(_ name: TableName, after count: Int) -> Bool {
+        guard let database = databases[name.database] else { return false }
+        return database.holders[name.table]?.last(notAfter: count).map { $0.life == nil } ?? (database.clearings.first ?? .max < count)
     }
 
     /// The statement that gave a name to the table that has it after the last statement. Nil if no statement did, or if no table has the name.
@@ -128,39 +136,35 @@ struct TableLineage: Sendable {
         return holder.after - 1
     }
 
-    /// The statement after a position that gave a table's name to another table, while the first table was renamed.
-    ///
-    /// A table that is created later with the name does not count. In an online schema change, the new table is filled before it gets the name.
-    ///
-    /// - Returns: nil also if the table has its old name again after the last statement.
-    func replacement(of life: Int, named name: TableName, after count: Int) -> Int? {
-        let holders = databases[name.database]?.holders[name.table] ?? []
-        guard lives[life].name != name,
-            let next = holders.first(where: { $0.after > count && $0.life != nil && $0.life != life }), let other = next.life
-        else { return nil }
-        let statement = next.after - 1
-        return lives[other].birth != statement && lives[life].end ?? .max > statement ? statement : nil
-    }
-
-    /// The changes to a table's columns after a position. If a copy got the table's name, the changes to the copy are included, and `life` is
-    /// that of the copy.
-    func path(of life: Int, after count: Int) -> (steps: [Step], life: Int) {
-        var (life, count) = (life, count)
-        var steps: [Step] = []
-        while let next = lives[life].successor, next.statement >= count, let birth = lives[next.life].birth {
-            steps += lives[life].steps.filter { $0.statement >= count && $0.statement < birth }
-            life = next.life
-            // The copy had the table's columns when it was created.
-            count = birth
-        }
-        steps += lives[life].steps.drop { $0.statement < count }
-        return (steps, life)
-    }
-
     // MARK: - Statements
 
-    /// Applies an action of the statement with the number `index`. The numbers grow by one.
-    mutating func take(_ action: TableStatement.Action, _ index: Int, threadID: UInt32) {
+    /// Applies the actions of the statement with the number `index`. The numbers grow by one.
+    mutating func take(_ actions: [TableStatement.Action], _ index: Int, threadID: UInt32) {
+        // A copy of the lineage may go on with other statements.
+        if !isKnownUniquelyReferenced(&memo) { memo = Memo() }
+        for action in actions { take(action, index, threadID: threadID) }
+        // A name that a table has only in the middle of a statement does not count.
+        for action in actions { if let name = action.tables.last { noteHandover(of: name, index) } }
+    }
+
+    /// Notes that a trigger repeats the changes of one table in another one.
+    mutating func takeTrigger(on source: TableName, into target: TableName, isOfTool: Bool) {
+        guard source != target, let copy = holder(of: target), lives[copy].birth != nil, lives[copy].source == nil else { return }
+        let original = life(of: source)
+        lives[copy].source = original
+        unfilled.insert(copy)
+        guard isOfTool else { return }
+        if lives[copy].model == nil { (lives[copy].model, lives[copy].repeatsModel) = (original, true) }
+        if ShadowName.isOfTriggerTool(target.table) { shadows.insert(target) }
+    }
+
+    /// Notes that rows are written to a table after `count` statements, which are all up to now.
+    mutating func takeRows(of name: TableName, after count: Int) {
+        guard let life = holder(of: name), unfilled.remove(life) != nil else { return }
+        lives[life].filledAfter = count
+    }
+
+    private mutating func take(_ action: TableStatement.Action, _ index: Int, threadID: UInt32) {
         func isHidden(_ name: TableName) -> Bool { temporaries.contains(TemporaryName(threadID: threadID, name: name)) }
         let hidden = "it may be about a temporary table of the same name"
         switch action {
@@ -179,12 +183,20 @@ struct TableLineage: Sendable {
             lives[source].isLatestShared = true
             begin(name, lives[source].latest, index)
             lives[lives.count - 1].model = source
+            guard ShadowName.isOfGhost(name.table) else { return }
+            lives[lives.count - 1].source = source
+            unfilled.insert(lives.count - 1)
+            shadows.formUnion([name, TableName(database: name.database, table: ShadowName.changelog(ofGhost: name.table))])
         case .alter(let name, let edits):
             alter(name, isHidden(name) ? .failure(Gap(hidden, by: index)) : .success(edits), index)
         case .unknown(let name, let reason): alter(name, .failure(Gap(reason, by: index)), index)
-        case .empty(let name):
+        case .empty(let name, let kind):
             let life = life(of: name)
-            lives[life].emptied = index
+            lives[life].emptyings[kind, default: []].append(index)
+            if kind == .truncation, lives[life].source != nil, lives[life].inherited.last?.former != lives[life].source {
+                lives[life].filledAfter = nil
+                unfilled.insert(life)
+            }
             lives[life].lastChange = index
         case .rename(let name, let newName, let mayBeMissing):
             let isKnown = holder(of: name) != nil
@@ -213,11 +225,7 @@ struct TableLineage: Sendable {
 
     private func holder(of name: TableName) -> Int? { databases[name.database]?.holders[name.table]?.last?.life }
 
-    /// Whether the log shows that no table has the name.
-    private func isAbsent(_ name: TableName) -> Bool {
-        guard let database = databases[name.database] else { return false }
-        return database.holders[name.table]?.last.map { $0.life == nil } ?? !database.clearings.isEmpty
-    }
+    private func isAbsent(_ name: TableName) -> Bool { isAbsent(name, after: .max) }
 
     private func mayExist(_ name: TableName) -> Bool { !isAbsent(name) }
 
@@ -239,7 +247,7 @@ struct TableLineage: Sendable {
         return lives.count - 1
     }
 
-    private mutating func begin(_ name: TableName, _ layout: Result<TableLayout, Gap>, _ index: Int) {
+    private mutating func begin(_ name: TableName, _ layout: Layouts, _ index: Int) {
         if let life = holder(of: name) { end(life, index) }
         var life = Life(name: name, origin: layout, latest: layout, lastChange: index)
         life.birth = index
@@ -248,12 +256,13 @@ struct TableLineage: Sendable {
     }
 
     private mutating func end(_ life: Int, _ index: Int) {
+        unfilled.remove(life)
         lives[life].end = index
         lives[life].lastChange = index
         setLatest(.failure(Self.unseen), of: life)
     }
 
-    private mutating func setLatest(_ layout: Result<TableLayout, Gap>, of life: Int) {
+    private mutating func setLatest(_ layout: Layouts, of life: Int) {
         if !lives[life].isLatestShared { byteCount -= lives[life].latest.byteEstimate }
         byteCount += layout.byteEstimate
         lives[life].latest = layout
@@ -265,61 +274,47 @@ struct TableLineage: Sendable {
         lives[life].steps.append(Step(statement: index, edits: edits))
         lives[life].lastChange = index
         setLatest(lives[life].latest.applying(lives[life].steps[lives[life].steps.count - 1]), of: life)
+        guard lives[life].steps.count % Self.stride == 0 else { return }
+        lives[life].marks.append(lives[life].latest)
+        lives[life].isLatestShared = true
     }
 
     private mutating func rename(_ name: TableName, to newName: TableName, _ index: Int) {
         let life = life(of: name)
-        // The table that had the new name before this statement, which may have renamed it, too.
-        let holders = databases[newName.database]?.holders[newName.table] ?? []
-        let former = holders.last?.after == index + 1 ? holders.dropLast().last?.life : holders.last?.life
         if let other = holder(of: newName), other != life { end(other, index) }
         hold(name, nil, index)
         hold(newName, life, index)
         lives[life].name = newName
         lives[life].lastChange = index
-        guard let former, lives[life].model == former, let birth = lives[life].birth, lives[former].end == nil else { return }
-        if (lives[former].steps.last?.statement ?? -1) < birth {
-            lives[former].successor = Successor(life: life, statement: index)
-        }
-    }
-}
-
-extension Result<TableLayout, TableLineage.Gap> {
-    fileprivate var byteEstimate: Int { if case .success(let layout) = self { layout.byteEstimate } else { 0 } }
-
-    /// The columns after one more step.
-    func applying(_ step: TableLineage.Step) -> Self {
-        following(step) { layout, edits throws(TableLayout.Misfit) in try layout.apply(edits, by: step.statement) }
     }
 
-    /// The columns before a step.
-    func undoing(_ step: TableLineage.Step) -> Self {
-        following(step) { layout, edits throws(TableLayout.Misfit) in try layout.undo(edits) }
-    }
-
-    private func following(
-        _ step: TableLineage.Step, _ change: (inout TableLayout, [ColumnEdit]) throws(TableLayout.Misfit) -> Void
-    ) -> Self {
-        guard case .success(var layout) = self else { return self }
-        switch step.edits {
-        case .failure(let gap): return .failure(gap)
-        case .success(let edits):
-            do throws(TableLayout.Misfit) { try change(&layout, edits) } catch {
-                return .failure(TableLineage.Gap(error.reason, by: step.statement))
-            }
-            return .success(layout)
-        }
+    /// Notes that a statement gave a name to a table, if another table had the name before.
+    private mutating func noteHandover(of name: TableName, _ index: Int) {
+        guard let holders = databases[name.database]?.holders[name.table], let last = holders.last, last.after == index + 1,
+            let heir = last.life, let place = holders.dropLast().lastIndex(where: { $0.life != nil }), let former = holders[place].life,
+            former != heir
+        else { return }
+        let handover = Handover(name: name, former: former, heir: heir, released: holders[place + 1].after - 1, taken: index)
+        guard lives[former].handovers.last != handover else { return }
+        lives[former].handovers.append(handover)
+        lives[heir].inherited.append(handover)
+        if lives[former].twin == nil, lives[heir].model == former { lives[former].twin = heir }
     }
 }
 
 extension [TableLineage.Holder] {
     /// The holder of the name after `count` statements. The holders are in the order of the log.
-    fileprivate func last(notAfter count: Int) -> TableLineage.Holder? {
-        var (low, high) = (0, self.count)
+    fileprivate func last(notAfter count: Int) -> TableLineage.Holder? { self[..<self.count(before: { $0.after > count })].last }
+}
+
+extension Array {
+    /// How many elements are before the first one that meets a condition. All elements after that one must meet it, too.
+    package func count(before isReached: (Element) -> Bool) -> Int {
+        var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2
-            if self[middle].after <= count { low = middle + 1 } else { high = middle }
+            if isReached(self[middle]) { high = middle } else { low = middle + 1 }
         }
-        return low > 0 ? self[low - 1] : nil
+        return low
     }
 }

@@ -16,6 +16,8 @@ public struct TableSchema: Hashable, Sendable {
     public var triggers: [String]? = []
     /// Whether MariaDB keeps old versions of changed and deleted rows (WITH SYSTEM VERSIONING).
     public var isVersioned = false
+    /// The ALTERs that a schema file has for the table, from the first to the last.
+    var revisions: [Revision] = []
 
     private static let periodColumns = ["row_start", "row_end"].map { name in
         var column = ColumnSchema(name: name, type: "timestamp")

@@ -16,7 +16,7 @@ public struct TableStatement: Hashable, Sendable {
         case rename(TableName, to: TableName, mayBeMissing: Bool)
         case drop(TableName)
         /// Rows were removed or added without a row event.
-        case empty(TableName)
+        case empty(TableName, Emptying)
         /// It is not known what the statement did to the table. The text is the reason.
         case unknown(TableName, String)
         case dropDatabase(String)
@@ -28,7 +28,7 @@ public struct TableStatement: Hashable, Sendable {
         var tables: [TableName] {
             switch self {
             case .create(let name, _, _), .createLike(let name, _, _), .createUnknown(let name, _, _), .alter(let name, _), .drop(let name),
-                .empty(let name), .unknown(let name, _):
+                .empty(let name, _), .unknown(let name, _):
                 [name]
             case .rename(let name, let newName, _): [name, newName]
             case .dropDatabase, .createDatabase, .createTemporary, .dropTemporary: []
@@ -48,7 +48,7 @@ public struct TableStatement: Hashable, Sendable {
             case .alter(let name, let edits): .alter(new(name), edits)
             case .rename(let name, let newName, let mayBeMissing): .rename(new(name), to: new(newName), mayBeMissing: mayBeMissing)
             case .drop(let name): .drop(new(name))
-            case .empty(let name): .empty(new(name))
+            case .empty(let name, let kind): .empty(new(name), kind)
             case .unknown(let name, let reason): .unknown(new(name), reason)
             case .dropDatabase(let name): .dropDatabase(newDatabase(name))
             case .createDatabase(let name): .createDatabase(newDatabase(name))
@@ -59,6 +59,16 @@ public struct TableStatement: Hashable, Sendable {
 
         /// How many changes of columns it has. They are kept in memory.
         var editCount: Int { if case .alter(_, let edits) = self { edits.count } else { 0 } }
+    }
+
+    /// How a statement removes or adds rows without row events.
+    enum Emptying: Hashable, Sendable {
+        /// TRUNCATE TABLE.
+        case truncation
+        /// EXCHANGE PARTITION: rows move between two tables.
+        case exchange
+        /// Partitions are dropped or truncated, or a tablespace is discarded or imported.
+        case other
     }
 
     /// The beginning of its text in UTF-8, on one line and without passwords.

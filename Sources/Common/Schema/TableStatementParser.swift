@@ -21,10 +21,21 @@ struct TableStatementParser {
         isOracle = session.isOracle
     }
 
+    /// Reads the statement that a reader is at, in a text of many statements.
+    ///
+    /// - Throws: if it is not understood.
+    static func actions(at reader: DefinitionReader) throws(SQLError) -> [TableStatement.Action] {
+        var parser = TableStatementParser([], in: TableStatement.Session())
+        parser.reader = reader
+        try parser.statement()
+        return parser.actions
+    }
+
     /// - Parameter doubt: A reason, outside of its text, why it is not known what the statement did; nil if there is none.
     mutating func parse(doubt: String?) {
         var doubt = doubt
         do throws(SQLError) {
+            try reader.advance()
             try statement()
             if let part = reader.unknownPart { doubt = doubt ?? DefinitionReader.notUnderstood(part) }
         } catch {
@@ -37,7 +48,6 @@ struct TableStatementParser {
     // MARK: - Statements
 
     private mutating func statement() throws(SQLError) {
-        try reader.advance()
         // MariaDB's SET STATEMENT variable=value FOR statement
         if reader.isWord("set") {
             guard try reader.next().word == "statement" else { return }
@@ -62,7 +72,7 @@ struct TableStatementParser {
         case "rename": if reader.isWord("table") || reader.isWord("tables") { try renameTables() }
         case "truncate":
             try reader.skip("table")
-            actions = [.empty(try takeTable())]
+            actions = [.empty(try takeTable(), .truncation)]
             try skipWait()
         default:
             others = nil
@@ -226,8 +236,11 @@ struct TableStatementParser {
         if let misfit { throw misfit }
         if isOracle, !alteration.edits.isEmpty { throw reader.unexpected("types have another meaning with sql_mode ORACLE") }
         if !alteration.edits.isEmpty { actions.append(.alter(table, alteration.edits)) }
-        if alteration.emptiesTable { actions.append(.empty(table)) }
-        if let other = alteration.exchanged { actions.append(.empty(other)) }
+        if let other = alteration.exchanged {
+            actions += [.empty(table, .exchange), .empty(other, .exchange)]
+        } else if alteration.emptiesTable {
+            actions.append(.empty(table, .other))
+        }
         if let name = alteration.newName { actions.append(.rename(table, to: name, mayBeMissing: false)) }
     }
 

@@ -28,14 +28,20 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     private let history: TableHistory
     /// Tables for which an earlier check has reported an obstacle. They are not examined again.
     private let blockedTables: Set<String>
+    /// Whether the undo stops at a row that is missing.
+    private let findsRows: Bool
     private var format: FileFormat?
     /// Tables whose columns the server finds by the names in events, as newer versions of MariaDB do.
     private var tablesFoundByName: Set<UInt64> = []
     private var place: EventPlace?
     /// The tables by their ids. `table` is nil if there is nothing to examine: the table was not altered, or is in ``blockedTables``.
-    private var tables: [UInt64: (plan: RowPlan, table: AlteredTable?)] = [:]
+    private var tables: [UInt64: (plan: RowPlan, table: (altered: AlteredTable, moved: MovedRows)?)] = [:]
 
-    init(_ findings: AlterationFindings, for output: AlteredTable.Output, _ history: TableHistory, blockedTables: Set<String>) {
+    init(
+        _ findings: AlterationFindings, for output: AlteredTable.Output, _ history: TableHistory, blockedTables: Set<String>,
+        findsRows: Bool
+    ) {
+        self.findsRows = findsRows
         self.findings = findings
         self.output = output
         self.history = history
@@ -64,14 +70,14 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        guard let place, let table = table(plan.plan, at: place.order) else { return }
-        for obstacle in try table.obstacles(to: plan.event, of: event, plan.plan) {
+        guard let place, let (table, moved) = table(plan.plan, at: place.order) else { return }
+        for obstacle in try table.obstacles(to: plan.event, of: event, plan.plan) + moved.obstacles(to: plan.event.action) {
             findings.obstacles[obstacle.reason] = (obstacle, place)
         }
-        if let warning = table.warning { findings.warnings.insert(warning) }
+        findings.warnings.formUnion(moved.warnings)
     }
 
-    private mutating func table(_ plan: RowPlan, at order: UInt64) -> AlteredTable? {
+    private mutating func table(_ plan: RowPlan, at order: UInt64) -> (altered: AlteredTable, moved: MovedRows)? {
         let id = plan.table.tableID
         if let known = tables[id], known.plan === plan { return known.table }
         let map = plan.table
@@ -81,7 +87,9 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
             ? nil
             : map.fate.map { fate in
                 let cause = history.lastChange(database: map.database, table: map.table, since: order)
-                return AlteredTable(map, fate, for: output, isFoundByName: tablesFoundByName.contains(id), cause: cause)
+                let rows = history.whereabouts(database: map.database, table: map.table, since: order)
+                let altered = AlteredTable(map, fate, for: output, isFoundByName: tablesFoundByName.contains(id), cause: cause)
+                return (altered: altered, moved: MovedRows(map, rows, findsRows: findsRows))
             }
         tables[id] = (plan, table)
         return table

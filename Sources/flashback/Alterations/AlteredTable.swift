@@ -19,8 +19,6 @@ final class AlteredTable {
     private var ofAll: [Obstacle] = []
     /// Obstacles to inserting a row again.
     private var ofNewRows: [Obstacle] = []
-    /// Obstacles to finding a row as the change left it.
-    private var ofOldRows: [Obstacle] = []
     /// Obstacles to storing a value in a column.
     private var ofColumns: [Int: Obstacle] = [:]
     /// Obstacles to storing NULL in a column.
@@ -29,8 +27,6 @@ final class AlteredTable {
     private var uncertainColumns: Set<Int> = []
     /// The columns of the key by which rows are found; empty if there is none.
     private let key: [Int]
-    /// A warning to report if any change of the table is undone.
-    private(set) var warning: String?
 
     /// - Parameters:
     ///   - map: with ``TableMapEvent/fate``.
@@ -44,18 +40,12 @@ final class AlteredTable {
         key = map.renamed.primaryKey.map(\.column)
         switch fate {
         case .dropped(let statement, nil): ofAll = [Obstacle(reason: "\(name) is gone: \(statement)")]
-        case .dropped(let statement, let other?):
-            ofAll = [Obstacle(reason: "\(name) was dropped, and another table has its name now: \(statement); \(other)")]
-        case .replaced(let statement):
-            ofAll = [
-                Obstacle(
-                    reason: "another table took the name of \(name), and it is not known whether the rows were copied to it: \(statement)")
-            ]
+        case .dropped(let statement, let other?): ofAll = [MovedRows.obstacle(to: map, droppedBy: statement, recreatedBy: other)]
+        case .replaced(let statement): ofAll = [MovedRows.obstacle(to: map, replacedBy: statement)]
         case .unknown(let gap):
             let statement = gap.statement == nil ? cause.map { ": \($0)" } ?? "" : ""
             ofAll = [Obstacle(reason: "it is not known whether \(name) still exists: \(gap)\(statement)", needsSchema: true)]
         case .exists(let today):
-            if let statement = today.emptiedBy { takeEmptying(by: statement) }
             takeAdditions(today)
             takeMandatory(today)
             if output == .names { takeNames(today) } else { takePlaces(today, cause) }
@@ -63,15 +53,6 @@ final class AlteredTable {
     }
 
     // MARK: - Alterations
-
-    /// Rows were removed or added without row events.
-    private func takeEmptying(by statement: LoggedStatement) {
-        let text = Array(statement.excerpt.utf8)
-        if StatementWords(text.span.bytes).first == "TRUNCATE" {
-            ofOldRows.append(Obstacle(reason: "\(name) was emptied after the change: \(statement)"))
-        }
-        warning = "after changes to be undone, rows of \(name) were removed or added without row events: \(statement)"
-    }
 
     /// When a column is added, existing rows get a value in it. A row that is inserted again must get the same value.
     private func takeAdditions(_ today: TableToday) {
@@ -167,7 +148,6 @@ final class AlteredTable {
         if event.action == .delete {
             found += ofNewRows + ofColumns.sorted { $0.key < $1.key }.filter { event.beforeColumns[bit: $0.key] }.map(\.value)
         } else {
-            found += ofOldRows
             if isFoundWhole { found += uncertainColumns.sorted().compactMap { ofColumns[$0] } }
             if output == .names, event.hasBefore { changeable = ofColumns }
         }

@@ -24,9 +24,13 @@ extension Planner {
         let match = schema?.match(&map, at: input.place.order(at: offset))
         let isSequence = isMariaDB && SequenceTable.matches(map) == true
         let wanted = isSequence || RunProgress.isTable(map) ? WantedRows.nothing : options.rows.take(map)
+        if schema == nil { definitions.take(map) }
+        let isShadow = leavesOutShadow(map)
+        let keys = schema?.foreignKeys(to: map, at: input.place.order(at: offset)) ?? ForeignKeysToTable()
         let table = MappedTable(
-            map, body: body.array, match: match, foreignKeys: schema?.foreignKeys(toDatabase: map.database, table: map.table) ?? [],
-            cascadeTargets: schema?.cascades(fromDatabase: map.database, table: map.table) ?? [], rows: wanted)
+            map, body: body.array, match: match, foreignKeys: keys.keys, cascadeTargets: keys.cascadeTargets,
+            rows: isShadow ? .nothing : wanted)
+        if isShadow, options.rows.wants(database: map.database, table: map.table) { table.newWarnings = [warningOfShadow(table)] }
         tables.map(table, id)
     }
 
@@ -133,6 +137,8 @@ extension Planner {
         isSelected: Bool
     ) {
         if transaction.isOfRun { return }
+        // An unwanted table has a warning only if it is a shadow table.
+        if !table.isWanted, !transaction.isKept, let warning = table.newWarnings.popLast() { verdict.warn(warning) }
         if isSelected { noteKeptChange(at: offset, input) }
         if options.mustBeTail, !transaction.isLater { return checkHeld(table, at: offset, input) }
         guard !undone.isEmpty else { return }

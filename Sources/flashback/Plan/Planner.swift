@@ -40,7 +40,7 @@ struct Planner: ~Copyable {
     init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         renames = !options.rewrite.isEmpty
-        definitions = DefinitionLog(rewrite: options.rewrite)
+        definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
         list = StretchList(blockBytes: options.blockBytes, hand: hand)
     }
 

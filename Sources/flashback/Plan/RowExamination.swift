@@ -23,7 +23,7 @@ final class RowExamination {
         var map = plan.table
         isMariaDB = ServerVersion(parsing: serverVersion).isMariaDB
         isDescribed = if case .same = schema?.match(&map, at: order) { true } else { false }
-        let keys = schema?.foreignKeys(toDatabase: map.database, table: map.table) ?? []
+        let keys = schema?.foreignKeys(to: map, at: order).keys ?? []
         cascades = Cascades(map, keys, in: serverVersion, schema)
         sql = isForSQL ? UndoTable(map) : nil
         jsonColumns = isForSQL ? Set(map.columns.indices.filter { map.columns[$0].type == .json }) : []

@@ -32,6 +32,8 @@ struct Verdict: Sendable {
     private var ofRows = Count()
     private var others = Count()
     private(set) var warnings: [String] = []
+    /// The same warnings. There may be one for each table.
+    private var knownWarnings: Set<String> = []
     /// Selected transactions with rows.
     var transactionCount: UInt64 = 0
     var rowEventCount: UInt64 = 0
@@ -91,6 +93,6 @@ struct Verdict: Sendable {
     }
 
     mutating func warn(_ text: String) {
-        if !warnings.contains(text) { warnings.append(text) }
+        if knownWarnings.insert(text).inserted { warnings.append(text) }
     }
 }

@@ -9,6 +9,7 @@ struct WalkOptions: Sendable {
     var schema: SchemaStore?
     /// The changes of tables, when all of them are known.
     var history: TableHistory?
+    var shadows = ShadowTables()
     /// The limit for a compressed transaction in memory.
     var maxMemory = 16 << 20
     var temporaryFolder = "/tmp"
@@ -343,6 +344,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     private func isWanted(_ table: TableMapEvent) -> Bool {
         if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table) { return false }
+        if ShadowName.isOfTool(table.table), options.shadows.contains(table) { return false }
         return filter.wants(database: table.database, table: table.table)
     }
 

@@ -11,12 +11,27 @@ struct SchemaLog {
         history = TableHistory(today: try TableSchema.tables(parsing: Array("USE d; \(today)".utf8)), foldsTableNames: foldsTableNames)
     }
 
+    /// A log of a server that may not have said whether it ignores letter case.
+    init(today: String = "", ignoresCase: Bool?, isCopied: Bool? = nil) throws {
+        let tables = try TableSchema.tables(parsing: Array("USE d; \(today)".utf8))
+        history = TableHistory(today: tables, ignoresCase: ignoresCase) { _, table in table == "t" ? isCopied : nil }
+    }
+
+    /// Adds statements. `rows x` stands for a TABLE_MAP of the table `x`.
+    mutating func add(all texts: [String]) {
+        for text in texts {
+            if text.hasPrefix("rows ") { history.addRows(database: "d", table: String(text.dropFirst("rows ".count))) } else { add(text) }
+        }
+    }
+
     /// Adds a statement, and returns its place in the log.
     @discardableResult
     mutating func add(_ text: String, threadID: UInt32 = 1, isMariaDB: Bool = false) -> UInt64 {
         order += 1
         let statement = TableStatement(text, TableStatement.Session(database: "d", threadID: threadID, isMariaDB: isMariaDB))
         if let statement { history.add(statement, at: order, place: "#\(order)") }
+        let bytes = Array(text.utf8)
+        if let trigger = CopyTrigger(bytes.span.bytes, in: TableStatement.Session(database: "d")) { history.add(trigger) }
         return order
     }
 

@@ -238,7 +238,7 @@ import TestSupport
         case .rename(let name, let newName, let mayBeMissing):
             return "rename \(shown(name))\(mayBeMissing ? " if needed" : "") to \(shown(newName))"
         case .drop(let name): return "drop \(shown(name))"
-        case .empty(let name): return "empty \(shown(name))"
+        case .empty(let name, _): return "empty \(shown(name))"
         case .unknown(let name, let reason): return "unknown \(shown(name)): \(reason)"
         case .dropDatabase(let name): return "drop database \(name)"
         case .createDatabase(let name): return "create database \(name)"
