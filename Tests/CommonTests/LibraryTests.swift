@@ -130,6 +130,26 @@ func orders(in path: String) throws -> [String] {
         #expect(Self.read([files[0]]).errors.map(\.code) == [.incomplete])
     }
 
+    @Test func `a transaction and its events may be larger than the reader's buffer`() throws {
+        let (inner, outer) = (EventEnvelope(serverID: 1, checksum: .none), EventEnvelope.sample)
+        let values = [200_000, 3, 100_000].map { [UInt8](repeating: UInt8($0 % 251), count: $0) }
+        var events = inner.query("BEGIN") + inner.table(1, "d", "t", types: [ColumnType.longBlob.rawValue], metadata: [4])
+        for value in values {
+            var body: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 1, 1, 0]
+            body.append(littleEndian: UInt32(value.count))
+            events += inner.event(.writeRows, body + value)
+        }
+        events += inner.commit
+        // The fields: no compression, and the size of the events.
+        var fields: [UInt8] = [2, 3, 0xfc, 255, 0, 1, 4]
+        fields.append(lengthEncoded: UInt64(events.count))
+        let head = BinlogMagic.plain + outer.format("9.7.4", checksum: ChecksumAlgorithm.crc32) + outer.gtid(1)
+        let folder = try TemporaryFolder()
+        let (changes, errors) = Self.read([try folder.write(head + outer.event(.transactionPayload, fields + [0] + events))])
+        #expect(errors == [])
+        #expect(changes.map(\.after) == values.map { [.bytes($0)] })
+    }
+
     @Test func `files that cannot be read end the reading`() throws {
         let folder = try TemporaryFolder()
         let segments = Corpus.path("data-0.1.0/segments")
