@@ -20,8 +20,8 @@ extension SchemaStore {
     package func follow(
         _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
-        let log = DefinitionWalk.read(
-            sources, into: emptyLog, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
+        let first = emptyLog.beginning(with: former.map { Array($0.tables.values) } ?? [])
+        let log = DefinitionWalk.read(sources, into: first, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
         monitor.locked { self.log = log }
     }
 

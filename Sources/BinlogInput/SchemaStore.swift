@@ -43,6 +43,8 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     var log: DefinitionLog?
     /// The state for a log that can be read only once; nil for others.
     var watched: WatchedTables?
+    /// The tables as they were before the first statement of the log. They must be set before the log is read.
+    package var former: SchemaStore?
     /// The time at which the schema was read, in seconds since 1970, by the server's clock.
     let time: UInt32
 

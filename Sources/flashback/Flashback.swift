@@ -42,8 +42,8 @@ struct Flashback: ParsableCommand {
               flashback --check --since -15m mysql://repl@db1:3306/binlog.000012
 
             EXIT CODES
-              0 success, 1 failure, 3 cannot be undone, 4 cannot be decided without --schema, 5 rows on the server are not as the changes \
-            left them, 64 wrong usage, 65 damaged input, 69 server not reachable, 75 no answer in time, 77 login or dump \
+              0 success, 1 failure, 3 cannot be undone, 4 cannot be decided without --schema or --old-schema, 5 rows on the server \
+            are not as the changes left them, 64 wrong usage, 65 damaged input, 69 server not reachable, 75 no answer in time, 77 login or dump \
             not permitted
             """,
         version: kingbusVersion
@@ -111,6 +111,12 @@ struct Flashback: ParsableCommand {
     @OptionGroup(title: "Which table is which")
     var identity: IdentityOptions
 
+    @Option(
+        help: ArgumentHelp(
+            "A dump of tables as they were at the beginning of the inputs, if the binlog does not show what they were before an ALTER TABLE.",
+            valueName: "file or URL"))
+    var oldSchema: String?
+
     @Option(help: ArgumentHelp("File with the password for servers. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
     var passwordFile: String?
 
@@ -149,6 +155,9 @@ struct Flashback: ParsableCommand {
                 filter.stopPosition == nil, notIn == nil
             else { throw ValidationError("--rewind undoes whole transactions; select them with --gtid, and leave out the other filters") }
         }
+        guard oldSchema == nil || schema != nil || target.url != nil else {
+            throw ValidationError("--old-schema is compared with the tables of today; add --schema")
+        }
         if noPrimaryKey {
             guard output == .sql, target.url == nil else { throw ValidationError("--no-primary-key is only for sql output") }
             guard try filter.rows().changes == [.delete] else {
@@ -167,7 +176,7 @@ struct Flashback: ParsableCommand {
                 transactions.until == nil, transactions.serverID == nil, filter.startPosition == 0, filter.stopPosition == nil
             else { throw ValidationError("--not-in selects exactly the transactions that the cluster lacks; leave out the other filters") }
         }
-        for input in inputs + [schema].compactMap(\.self) where MySQLURL.isURL(input) {
+        for input in inputs + [schema, oldSchema].compactMap(\.self) where MySQLURL.isURL(input) {
             do { _ = try MySQLURL(parsing: input) } catch { throw ValidationError(error.reason) }
         }
     }
@@ -208,12 +217,8 @@ struct Flashback: ParsableCommand {
                             + "lacks now; stop the upstream first, with kingbus-ctl upstream stop")
                 }
             }
-            if let schema {
-                undo.schema = try SchemaStore(schema, passwordFile: passwordFile, tool: "flashback", rewrite: undo.rewrite) {
-                    [logLevel] line in
-                    LogLevel.warning.logLine(line.onOneLine, tool: "flashback", threshold: logLevel)
-                }
-            }
+            if let schema { undo.schema = try read(schema: schema, undo.rewrite) }
+            if let oldSchema { undo.schema?.former = try read(schema: oldSchema, undo.rewrite) }
             // Obstacles to SQL output, such as triggers, do not prevent a comparison.
             if target.verify != nil {
                 undo.output = .binlog
@@ -232,6 +237,12 @@ struct Flashback: ParsableCommand {
         case .reversible: return
         case .irreversible: throw ExitCode(Self.irreversibleExitCode)
         case .undecidable: throw ExitCode(Self.undecidableExitCode)
+        }
+    }
+
+    private func read(schema source: String, _ rewrite: DatabaseRewrite) throws(ToolError) -> SchemaStore {
+        try SchemaStore(source, passwordFile: passwordFile, tool: "flashback", rewrite: rewrite) { [logLevel] line in
+            LogLevel.warning.logLine(line.onOneLine, tool: "flashback", threshold: logLevel)
         }
     }
 

@@ -167,12 +167,9 @@ struct Undo {
     /// Finds the obstacles to undoing changes in tables that were altered after these changes.
     private func examineAltered(_ plan: Plan, _ verdict: inout Verdict, blockedTables: Set<String>) throws(ToolError) {
         guard let history = plan.history else { return }
-        let findings = AlterationFindings()
-        let isByName = output == .sql || comparesRows
+        let findings = AlterationFindings(hasSchema: schema != nil)
         do throws(ToolError) {
-            try walk(
-                plan,
-                AlterationOutput(findings, for: isByName ? .names : .places, history, blockedTables: blockedTables, findsRows: findsRows))
+            try walk(plan, AlterationOutput(findings, for: migrationTarget, history, blockedTables: blockedTables, findsRows: findsRows))
         } catch {
             // An obstacle that was found before may also prevent rows from being read.
             guard verdict.outcome != .reversible else { throw error }
@@ -219,9 +216,11 @@ struct Undo {
         try walk.run(plan)
     }
 
+    private var migrationTarget: TableMigration.Target { output == .sql || comparesRows ? .sql : .binlog }
+
     private func options(_ plan: Plan) -> WalkOptions {
         WalkOptions(
-            filter: rows, rewrite: rewrite, schema: schema, history: plan.history, shadows: plan.shadows,
+            filter: rows, rewrite: rewrite, schema: schema, history: plan.history, shadows: plan.shadows, target: migrationTarget,
             maxMemory: maxMemory / 4 / threadCount,
             temporaryFolder: temporaryFolder, blockBytes: blockBytes)
     }

@@ -51,7 +51,8 @@ import ToolArguments
         return SchemaStore(database, of: "today", isLive: true, logLine: { _ in })
     }
 
-    /// The statements that undo a script's rows, or the obstacles without their places; empty if a binlog undoes them.
+    /// The statements that undo a script's rows, or the obstacles without their places and their ways on; empty if a binlog undoes
+    /// them.
     private static func result(
         _ script: BinlogScript, schema: String? = nil, output: Undo.Output = .sql, in folder: TemporaryFolder? = nil,
         change: (inout Undo) throws -> Void = { _ in }
@@ -63,7 +64,9 @@ import ToolArguments
         try change(&undo)
         let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
         guard verdict.outcome == .reversible else {
-            return verdict.blockers.map { $0.reason.replacing(#/ \(/\S+ at byte [^)]*\)/#, with: "") }
+            return verdict.blockers.map {
+                $0.reason.replacing(#/ \(/\S+ at byte [^)]*\)/#, with: "").replacing(#/; (leave|name|use) .*/#, with: "")
+            }
         }
         try undo.write(plan, to: folder.path("undo"))
         guard output == .sql else { return [] }
@@ -83,6 +86,12 @@ import ToolArguments
                 "INSERT INTO `shop`.`a` (`id`, `price`, `stock`, `state`) VALUES (1, 10, 20, 'done');"
             ),
             (.update(2), "ALTER TABLE a DROP COLUMN price", "UPDATE `shop`.`a` SET `stock`=20 WHERE `id`<=>1 LIMIT 1;"),
+            (.delete, "ALTER TABLE a DROP COLUMN price", "INSERT INTO `shop`.`a` (`id`, `stock`, `state`) VALUES (1, 20, 'done');"),
+            (
+                .delete, "ALTER TABLE a MODIFY stock TINYINT UNSIGNED",
+                "INSERT INTO `shop`.`a` (`id`, `price`, `stock`, `state`) VALUES (1, 10, 20, 'done');"
+            ),
+            (.update(1), "ALTER TABLE a MODIFY state ENUM('new')", "UPDATE `shop`.`a` SET `price`=10 WHERE `id`<=>1 LIMIT 1;"),
             (.insert, "ALTER TABLE a DROP COLUMN price", "DELETE FROM `shop`.`a` WHERE `id`<=>1 LIMIT 1;"),
             (
                 .update(1), "ALTER TABLE a RENAME COLUMN price TO stock, RENAME COLUMN stock TO price",
@@ -90,7 +99,7 @@ import ToolArguments
             ),
             (
                 .delete, "ALTER TABLE a CHANGE stock left_over SMALLINT FIRST",
-                "INSERT INTO `shop`.`a` (`id`, `price`, `left_over`, `state`) VALUES (1, 10, 20, 'done');"
+                "INSERT INTO `shop`.`a` (`left_over`, `id`, `price`, `state`) VALUES (20, 1, 10, 'done');"
             ),
             (
                 .delete, "ALTER TABLE a ADD COLUMN c INT DEFAULT 5 FIRST",
@@ -98,7 +107,7 @@ import ToolArguments
             ),
             (
                 .delete, "ALTER TABLE a ADD COLUMN c INT NOT NULL",
-                "INSERT INTO `shop`.`a` (`c`, `id`, `price`, `stock`, `state`) VALUES (0, 1, 10, 20, 'done');"
+                "INSERT INTO `shop`.`a` (`id`, `price`, `stock`, `state`, `c`) VALUES (1, 10, 20, 'done', 0);"
             ),
             (
                 .update(1), "ALTER TABLE a ADD COLUMN c DATETIME DEFAULT NOW() ON UPDATE NOW()",
@@ -118,22 +127,20 @@ import ToolArguments
     @Test(
         "a value that sql cannot restore is refused, and the message names the statement",
         arguments: [
-            (.update(1), ["ALTER TABLE a DROP COLUMN price"], "`price` of `shop`.`a` is gone: ALTER TABLE a DROP COLUMN price"),
-            (.delete, ["ALTER TABLE a DROP COLUMN price"], "`price` of `shop`.`a` is gone: ALTER TABLE a DROP COLUMN price"),
             (
                 .update(3), ["ALTER TABLE a MODIFY state ENUM('new','paid')"],
-                "`state` of `shop`.`a` has changed since then, `done` is not among its values today: ALTER TABLE a MODIFY state "
-                    + "ENUM('new','paid')"
+                "`state` of `shop`.`a` has changed since then, the value 'done' in the row with `id`=1 is not in the new list of values: "
+                    + "ALTER TABLE a MODIFY state ENUM('new','paid')"
             ),
             (
-                .delete, ["ALTER TABLE a MODIFY stock TINYINT UNSIGNED"],
-                "`stock` of `shop`.`a` has changed since then, not every tinyint fits into tinyint unsigned: ALTER TABLE a MODIFY stock "
-                    + "TINYINT UNSIGNED"
+                .delete, ["ALTER TABLE a MODIFY stock DECIMAL(1)", "ALTER TABLE a MODIFY stock TINYINT"],
+                "`stock` of `shop`.`a` has changed since then, the value 20 in the row with `id`=1 does not fit into decimal(1,0): "
+                    + "ALTER TABLE a MODIFY stock DECIMAL(1)"
             ),
             (
-                .delete, ["ALTER TABLE a ADD COLUMN c DATETIME DEFAULT CURRENT_TIMESTAMP"],
-                "`c` of `shop`.`a` was added, and new rows get another value in it: ALTER TABLE a ADD COLUMN c DATETIME DEFAULT "
-                    + "CURRENT_TIMESTAMP"
+                .delete, ["ALTER TABLE a ADD COLUMN c DOUBLE DEFAULT (RAND())"],
+                "`c` of `shop`.`a` was added, and the value that the row with `id`=1 would have got in it is not known: ALTER TABLE a ADD "
+                    + "COLUMN c DOUBLE DEFAULT (RAND())"
             ),
             (.insert, ["DROP TABLE a"], "`shop`.`a` is gone: DROP TABLE a"),
             (
@@ -152,95 +159,163 @@ import ToolArguments
         #expect(try Self.result(Self.script(change, ["ALTER TABLE b DROP COLUMN price"] + statements)) == [reason])
     }
 
-    @Test(
-        "a binlog needs columns with the same position and type, and is refused otherwise",
-        arguments: [
-            (.delete, "ALTER TABLE a ADD COLUMN c INT DEFAULT 5", nil), (.update(3), "ALTER TABLE a DROP PRIMARY KEY", nil),
-            (.delete, "ALTER TABLE a RENAME COLUMN price TO stock, RENAME COLUMN stock TO price", nil),
-            (.update(3), "ALTER TABLE a MODIFY state ENUM('new','paid','done','sent')", nil),
-            (.insert, "ALTER TABLE a ADD COLUMN c INT FIRST", "`id` of `shop`.`a` has another position today"),
-            (.insert, "ALTER TABLE a DROP COLUMN price", "`price` of `shop`.`a` is gone"),
-            (
-                .update(1), "ALTER TABLE a MODIFY state ENUM('new','sent','paid','done')",
-                "`state` of `shop`.`a` has changed since then, its values have other numbers today"
-            ),
-            (
-                .insert, "ALTER TABLE a MODIFY price INT",
-                "`price` of `shop`.`a` has changed since then, a row event has tinyint in other bytes than int"
-            ),
-            (.insert, "RENAME TABLE a TO b", "`shop`.`a` is `shop`.`b` today"),
-        ] as [(Change, String, String?)])
-    func binlog(change: Change, statement: String, reason: String?) throws {
-        let found = try Self.result(Self.script(change, [statement]), output: .binlog)
-        let onlySQL = ", which only sql output takes into account"
-        #expect(found.map { $0.replacing(onlySQL, with: "") } == (reason.map { ["\($0): \(statement)"] } ?? []))
-    }
-
-    @Test("MariaDB finds the columns of row events by their names, if these are known")
-    func renamedInMariaDB() throws {
-        let statement = "ALTER TABLE a RENAME COLUMN price TO cost"
-        for (isFull, reasons) in [
-            (true, ["`price` of `shop`.`a` has changed since then, which only sql output takes into account: \(statement)"]), (false, []),
-        ] {
-            // Without a schema, a renamed column is not found if columns have no names.
-            let schema = isFull ? nil : Self.definition.replacing("price", with: "cost")
-            let script = Self.script(.insert, [statement], isFull: isFull, serverVersion: "10.11.19-MariaDB-log")
-            #expect(try Self.result(script, schema: schema, output: .binlog) == reasons)
+    /// The first row of the binlog that undoes a script: its table, and each value after the number of its column.
+    private static func binlogRow(_ script: BinlogScript, schema: String? = nil) throws -> String {
+        let folder = try TemporaryFolder()
+        #expect(try result(script, schema: schema, output: .binlog, in: folder) == [])
+        let bytes = Array(try folder.bytes("undo").dropFirst(4))
+        var cursor = EventCursor(bytes.span.bytes)
+        _ = try cursor.next()
+        var decoder = RowDecoder(format: try FormatDescriptionEvent(decoding: cursor.event))
+        while let header = try cursor.next() {
+            if header.type == .tableMap { try decoder.addTable(cursor.event) }
+            guard header.rowsType != nil, let (event, plan) = try decoder.plan(for: cursor.event) else { continue }
+            var rows = try RowReader(cursor.event, event: event, plan: plan)
+            _ = try rows.next()
+            var writer = ValueWriter()
+            var text = ByteSink()
+            for index in 0..<rows.afterCount {
+                text.append(utf8: " @\(rows.after(index).columnIndex + 1)=")
+                writer.write(rows.after(index), as: .text, into: &text)
+            }
+            return "\(plan.table.table)\(plan.table.columns.map(\.type.rawValue))\(text.string)"
         }
+        return ""
     }
 
-    @Test("text is compared in today's character set, and not restored if it may not fit")
-    func charsets() throws {
-        func script(_ column: ScriptColumn, _ statement: String) -> BinlogScript {
-            var script = BinlogScript()
-            script.begin()
-            script.table(1, "t", [column], isFull: true)
-            script.rows(.writeRows, 1, [[1, 0x61]])
-            script.commit()
+    @Test(
+        "a binlog has the rows with the columns of today",
+        arguments: [
+            ("ALTER TABLE a ADD COLUMN c INT DEFAULT 5", "a[1, 1, 1, 247] @1=1 @2=10 @3=20 @4='done'"),
+            ("ALTER TABLE a ADD COLUMN c INT FIRST", "a[3, 1, 1, 1, 247] @2=1 @3=10 @4=20 @5=3"),
+            ("ALTER TABLE a DROP COLUMN price", "a[1, 1, 247] @1=1 @2=20 @3=3"),
+            ("ALTER TABLE a MODIFY state ENUM('new','sent','paid','done')", "a[1, 1, 1, 247] @1=1 @2=10 @3=20 @4=4"),
+            ("ALTER TABLE a MODIFY price DECIMAL(4,1) AFTER stock", "a[1, 1, 246, 247] @1=1 @2=20 @3=10.0 @4=3"),
+            ("RENAME TABLE a TO b", "b[1, 1, 1, 247] @1=1 @2=10 @3=20 @4=3"),
+        ])
+    func binlog(statement: String, row: String) throws {
+        #expect(try Self.binlogRow(Self.script(.delete, [statement])) == row)
+    }
+
+    @Test("a binlog is refused if the type of a column is not known, and a renamed column needs no name")
+    func unknownInBinlog() throws {
+        let statement = "ALTER TABLE a ADD c VARCHAR(5) FIRST"
+        #expect(
+            try Self.result(Self.script(.insert, [statement]), output: .binlog) == [
+                "`c` of `shop`.`a` has changed since then, and a row event needs its definition of today, which is not known: \(statement)"
+            ])
+        let renamed = Self.script(.delete, ["ALTER TABLE a RENAME COLUMN price TO cost"], isFull: false)
+        #expect(try Self.binlogRow(renamed) == "a[1, 1, 1, 247] @1=1 @2=10 @3=20 @4=3")
+    }
+
+    @Test("MariaDB finds the columns of row events by their names, so these are left out after a column was renamed")
+    func renamedInMariaDB() throws {
+        let script = Self.script(.delete, ["ALTER TABLE a RENAME COLUMN price TO cost"], serverVersion: "10.11.19-MariaDB-log")
+        #expect(try Self.binlogRow(script) == "a[1, 1, 1, 247] @1=1 @2=10 @3=20 @4=3")
+    }
+
+    /// A DELETE of a row for each text, and statements after it.
+    private static func deletion(of texts: [[UInt8]], from column: ScriptColumn, isFull: Bool, _ statements: String...) -> BinlogScript {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "t", [.tiny("id"), column], isFull: isFull)
+        script.rows(.deleteRows, 1, columnCount: 2, texts.map { [1, UInt8($0.count)] + $0 })
+        script.commit()
+        for statement in statements {
             script.gtid()
             script.query(statement)
-            return script
         }
-        // The column is the only key of the table.
-        let wider = script(.latin1Text("v"), "ALTER TABLE t CONVERT TO CHARACTER SET utf8mb4, DROP PRIMARY KEY")
-        let undone = try Self.result(wider)
-        #expect(undone.count == 1 && undone[0].contains("CAST(`v` AS BINARY)<=>CAST(CONVERT('a' USING utf8mb4) AS BINARY)"), "\(undone)")
-        let binlog = try Self.result(wider, output: .binlog)
-        #expect(binlog.count == 1 && binlog[0].hasPrefix("`v` of `shop`.`t` has changed since then, a row event has "), "\(binlog)")
-        let narrower = script(.utf8Text("v"), "ALTER TABLE t CONVERT TO CHARACTER SET latin1, DROP PRIMARY KEY")
+        return script
+    }
+
+    @Test("text passes each character set that its column had")
+    func charsets() throws {
+        let (bytes, text) = ("ALTER TABLE t MODIFY v VARBINARY(10)", "ALTER TABLE t MODIFY v VARCHAR(10) CHARSET utf8mb4")
+        func insert(_ hex: String) -> [String] { ["INSERT INTO `shop`.`t` (`id`, `v`) VALUES (1, _utf8mb4 x'\(hex)');"] }
+        #expect(try Self.result(Self.deletion(of: [[0xc3, 0xa9]], from: .latin1Text("v"), isFull: true, text)) == insert("c383c2a9"))
+        #expect(try Self.result(Self.deletion(of: [[0xc3, 0xa9]], from: .latin1Text("v"), isFull: true, bytes, text)) == insert("c3a9"))
+        let narrower = "ALTER TABLE t CONVERT TO CHARACTER SET latin1"
         #expect(
-            try Self.result(narrower) == [
-                "`v` of `shop`.`t` has changed since then, latin1 does not have every character of utf8mb4: ALTER TABLE t CONVERT TO "
-                    + "CHARACTER SET latin1, DROP PRIMARY KEY"
+            try Self.result(Self.deletion(of: [Array("Я".utf8)], from: .utf8Text("v"), isFull: true, narrower, text)) == [
+                "`v` of `shop`.`t` has changed since then, the value 'Я' in the row with `id`=1 does not fit into varchar(10) in latin1: "
+                    + narrower
             ])
     }
 
-    @Test("text of an unknown charset is not restored after a statement that may have changed the charset", arguments: Undo.Output.allCases)
-    func unknownCharset(output: Undo.Output) throws {
-        let statement = "ALTER TABLE t MODIFY v VARCHAR(10) CHARACTER SET utf8mb4"
-        for (charset, statements, reasons) in [
-            ("utf8mb4", [statement], ["`v` of `shop`.`t` has changed since then, its character set is not known: \(statement)"]),
-            ("latin1", [], []),
-        ] {
-            var script = BinlogScript()
-            script.begin()
-            script.table(1, "t", [.tiny("id"), .text("v", collation: nil)], isFull: false)
-            script.rows(.deleteRows, 1, columnCount: 2, [[1, 1, 0xe9]])
-            script.commit()
-            for statement in statements {
-                script.gtid()
-                script.query(statement)
-            }
-            let today = "CREATE TABLE shop.t (id tinyint, v varchar(10) CHARACTER SET \(charset), PRIMARY KEY (id))"
-            #expect(try Self.result(script, schema: today, output: output).filter { !$0.hasPrefix("INSERT") } == reasons)
+    @Test(
+        "text of an unknown charset is restored if it is ASCII, and a dump of the old table decides about other text",
+        arguments: [
+            // Two bytes may be one character of ucs2, unless another value has an odd number of bytes.
+            (["ab"], " CHARSET latin1", false), (["ab", "abc"], " CHARSET latin1", true), (["a`c"], " CHARSET latin1", false),
+            (["ab"], "", true), (["é"], "", false),
+        ])
+    func unknownCharset(texts: [String], charset: String, isUndone: Bool) throws {
+        let statement = "ALTER TABLE t MODIFY v VARCHAR(20)\(charset)"
+        let script = Self.deletion(of: texts.map { Array($0.utf8) }, from: .text("v", collation: nil), isFull: false, statement)
+        let today = "CREATE TABLE shop.t (id tinyint, v varchar(20), PRIMARY KEY (id)) CHARSET latin1"
+        let refusal =
+            "`v` of `shop`.`t` has changed since then, the value '\(texts[0])' in the row with `id`=1 depends on the character set that the "
+            + "column had, which is not known: \(statement)"
+        let inserts = texts.reversed().map { "INSERT INTO `shop`.`t` (`id`, `v`) VALUES (1, '\($0)');" }
+        #expect(try Self.result(script, schema: today) == (isUndone ? inserts : [refusal]))
+        let old = try Self.schema(today.replacing("20", with: "10"))
+        #expect(try Self.result(script, schema: today) { $0.schema?.former = old }.map { $0.prefix(6) } == texts.map { _ in "INSERT" })
+    }
+
+    @Test("each refusal names a way on, and the old values of a dropped column are reported as lost")
+    func advice() throws {
+        func verdict(_ script: BinlogScript, schema: String? = nil) throws -> Verdict {
+            var undo = Undo.rowsOnly
+            undo.output = .sql
+            undo.schema = try schema.map { try Self.schema($0) }
+            let folder = try TemporaryFolder()
+            return try undo.examine([folder.write(script.bytes)]).verdict
         }
+        let longer = Self.script(.delete, ["ALTER TABLE a MODIFY state ENUM('new','paid','done')"], isFull: false)
+        let open = try verdict(longer, schema: Self.definition)
+        #expect(open.outcome == .undecidable && open.blockers.allSatisfy { $0.reason.hasSuffix("with --old-schema") })
+        let shorter = try verdict(Self.script(.delete, ["ALTER TABLE a MODIFY state ENUM('new')"]))
+        #expect(shorter.outcome == .irreversible && shorter.blockers.allSatisfy { $0.reason.contains("; leave the row out with --where") })
+        for (change, isLost) in [(Change.delete, true), (.update(1), true), (.update(2), false), (.insert, false)] {
+            let found = try verdict(Self.script(change, ["ALTER TABLE a DROP price"]))
+            #expect(found.outcome == .reversible)
+            #expect(found.warnings.contains { $0.hasPrefix("`price` of `shop`.`a` is gone, so its old values are not restored") } == isLost)
+        }
+    }
+
+    @Test("the types of an event may show where a dropped column was, and an earlier statement what a column was")
+    func inferred() throws {
+        let script = Self.script(.delete, ["ALTER TABLE a DROP state"], isFull: false)
+        #expect(
+            try Self.result(script, schema: Self.definition.replacing("state enum('new','paid','done'), ", with: "")) == [
+                "INSERT INTO `shop`.`a` (`id`, `price`, `stock`) VALUES (1, 10, 20);"
+            ])
+        var between = BinlogScript()
+        between.gtid()
+        between.query("ALTER TABLE a MODIFY state ENUM('done','new')")
+        between.begin()
+        between.table(1, "a", Self.columns, isFull: false)
+        between.rows(.deleteRows, 1, columnCount: 4, [[1, 10, 20, 1]])
+        between.commit()
+        between.gtid()
+        between.query("ALTER TABLE a MODIFY state ENUM('new','paid','done')")
+        #expect(
+            try Self.result(between, schema: Self.definition) == [
+                "INSERT INTO `shop`.`a` (`id`, `price`, `stock`, `state`) VALUES (1, 10, 20, 'done');"
+            ])
     }
 
     @Test("NULL is not stored in a column that no longer accepts it", arguments: Undo.Output.allCases)
     func nulls(output: Undo.Output) throws {
         let statement = "ALTER TABLE a MODIFY v TINYINT NOT NULL"
         for (nulls, row, reasons) in [
-            (0b10, [1], ["`v` of `shop`.`a` does not accept NULL today: \(statement)"]), (0, [1, 2], []),
+            (
+                0b10, [1],
+                [
+                    "`v` of `shop`.`a` has changed since then, the value NULL in the row with `id`=1 does not fit into a NOT NULL column: "
+                        + statement
+                ]
+            ), (0, [1, 2], []),
         ] as [(UInt8, [UInt8], [String])] {
             var script = BinlogScript()
             script.begin()
@@ -301,10 +376,7 @@ import ToolArguments
         let today = Self.definition.replacing("'new',", with: "'new','sent',")
         let script = Self.script(.update(3), [])
         #expect(try Self.result(script, schema: today) == ["UPDATE `shop`.`a` SET `state`='done' WHERE `id`<=>1 LIMIT 1;"])
-        #expect(
-            try Self.result(script, schema: today, output: .binlog) == [
-                "`state` of `shop`.`a` has changed since then, its values have other numbers today, according to the schema"
-            ])
+        #expect(try Self.binlogRow(script, schema: today) == "a[1, 1, 1, 247] @1=1 @2=10 @3=20 @4=4")
         #expect(try Self.result(script, schema: Self.definition, output: .binlog) == [])
     }
 
@@ -344,10 +416,10 @@ import ToolArguments
             try undone(columns, held: [0b111, 0b010], [[1, 2, 0, 0, 0, 0], [3]]) == [
                 "UPDATE `shop`.`t` SET `v`=2, `at`='0000-00-00 00:00:00' WHERE `id`<=>1 LIMIT 1;"
             ])
-        // The column has another type today than in the binlog.
+        // Its value today depends on a time zone that is not known.
         let statement = "ALTER TABLE t MODIFY at DATETIME ON UPDATE NOW()"
         #expect(
-            try undone(columns, held: [0b111, 0b010], [[1, 2, 0, 0, 0, 0], [3]], statement) == [
+            try undone(columns, held: [0b111, 0b010], [[1, 2, 0, 0, 0, 1], [3]], statement) == [
                 "UPDATE `shop`.`t` SET `at`=`at`, `v`=2 WHERE `id`<=>1 LIMIT 1;"
             ])
     }
@@ -370,10 +442,10 @@ import ToolArguments
         script.commit()
         script.gtid()
         script.query("ALTER TABLE a MODIFY price INT")
-        let reasons = try Self.result(script, output: .binlog) {
+        let undone = try Self.result(script) {
             $0.transactions.included = try GTIDSet(parsing: "00000000-0000-0001-0000-000000000002:2")
         }
-        #expect(reasons.count == 1 && reasons[0].contains("a row event has tinyint in other bytes than int"), "\(reasons)")
+        #expect(undone == ["DELETE FROM `shop`.`a` WHERE `id`<=>1 AND `price`<=>2 LIMIT 1;"])
     }
 
     @Test("with a schema, the files after the last input count, too")
@@ -386,7 +458,7 @@ import ToolArguments
         _ = try folder.write(next.bytes, "binlog.000002")
         let today = Self.definition.replacing("price tinyint, ", with: "")
         let script = Self.script(.update(1), [])
-        #expect(try Self.result(script, schema: today, in: folder) == ["`price` of `shop`.`a` is gone: \(statement)"])
+        #expect(try Self.result(script, schema: today, in: folder) == [])
         let undone = ["UPDATE `shop`.`a` SET `stock`=20 WHERE `id`<=>1 LIMIT 1;"]
         #expect(try Self.result(Self.script(.update(2), []), schema: today, in: folder) == undone)
     }

@@ -71,8 +71,8 @@ import ToolArguments
         let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.a (id tinyint, PRIMARY KEY (id))".utf8))
         undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
         let path = folder.path("pipe")
-        let reasons = try Self.examine(piped: script.bytes, at: path, undo).blockers.map(\.reason)
-        let reason = "`v` of `shop`.`a` is gone: ALTER TABLE a DROP COLUMN v (\(path) at byte "
+        let reasons = try Self.examine(piped: script.bytes, at: path, undo).warnings
+        let reason = "`v` of `shop`.`a` is gone, so its old values are not restored: ALTER TABLE a DROP COLUMN v (\(path) at byte "
         #expect(reasons.map { $0.hasPrefix(reason) } == [true], "\(reasons)")
     }
 

@@ -23,6 +23,13 @@ package struct DefinitionLog: Sendable {
         history = TableHistory(today: tables, ignoresCase: hints.ignoresCase, isCopied: hints.isCopied)
     }
 
+    /// See ``TableHistory/begin(with:)``.
+    func beginning(with tables: [TableSchema]) -> DefinitionLog {
+        var log = self
+        log.history.begin(with: tables)
+        return log
+    }
+
     /// Begins the next file, or one that was read before.
     @discardableResult
     package mutating func begin(_ path: String) -> FilePlace {

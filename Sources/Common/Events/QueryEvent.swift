@@ -4,6 +4,8 @@
 public struct QueryEvent: ~Escapable {
     /// The connection that ran the statement.
     public let threadID: UInt32
+    /// When the statement began, in seconds since 1970.
+    let timestamp: UInt32
     /// Seconds that the statement took.
     public let executionTime: UInt32
     /// The error that the statement ended with on the source; 0 for none.
@@ -39,6 +41,7 @@ public struct QueryEvent: ~Escapable {
     @_lifetime(copy head)
     init(head: borrowing EventHead, extraByteCount: Int) throws(CodecError) {
         var reader = ByteReader(head.body)
+        timestamp = head.header.timestamp
         threadID = try reader.uint32()
         executionTime = try reader.uint32()
         let databaseLength = Int(try reader.uint8())

@@ -6,6 +6,7 @@ public struct LoggedStatement: Hashable, Sendable, CustomStringConvertible {
     public let place: String
     /// The beginning of its text, on one line.
     public let excerpt: String
+    var clock = StatementClock()
 
     public var description: String { "\(excerpt) (\(place))" }
 }
@@ -16,6 +17,10 @@ public struct SchemaGap: Error, Hashable, Sendable, CustomStringConvertible {
     public let reason: String
     /// The statement that is the reason; nil if none is.
     public let statement: LoggedStatement?
+
+    /// Whether only the old position of a column is not known.
+    package var isOfPosition: Bool { reason.hasPrefix(Self.positionPrefix) }
+    static let positionPrefix = "where the column"
 
     public var description: String { statement.map { "\(reason): \($0)" } ?? reason }
 }

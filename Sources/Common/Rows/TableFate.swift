@@ -40,6 +40,8 @@ public struct TableToday: Hashable, Sendable {
         public var origin: Int?
         /// How it was added; nil if no statement of the log did.
         public var addition: ColumnAddition?
+        /// What each statement since then made of it, in their order.
+        var stages: [ColumnStage] = []
     }
 
     /// Whether the table has exactly the columns of the TABLE_MAP, in the same order and unchanged.

@@ -74,6 +74,8 @@ public struct TableMapEvent: Hashable, Sendable {
         public var wholeDigits: Int?
         /// The type of MariaDB's UUID, INET4 and INET6 columns, which the event shows as BINARY. It can come from a schema.
         public var address: AddressKind?
+        /// The SQL expression that an INSERT gives to the column if a row does not have it; nil for its default. See ``TableMigration``.
+        package var insertedExpression: String?
 
         /// The charset of the collation; ``Charset/unknown`` if that is not known.
         public var charset: Charset { collation.map { Charset(collation: $0) } ?? .unknown }

@@ -122,6 +122,9 @@ extension SQLTokenizer {
         return String(decoding: source[start..<end], as: UTF8.self)
     }
 
+    /// A token as it is written.
+    func bytes(of token: SQLToken) -> ArraySlice<UInt8> { source[token.start..<token.end] }
+
     /// `x'1F'` and `b'101'`, read as numbers.
     private mutating func radixString(_ radix: Int, from start: Int) throws(SQLError) -> SQLToken.Kind {
         let digits = try quoted(by: UInt8(ascii: "'"), hasEscapes: false)

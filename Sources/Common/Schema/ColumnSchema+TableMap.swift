@@ -1,9 +1,9 @@
 extension ColumnSchema {
-    private static let integerTypes: [ColumnType: String] = [
+    static let integerTypes: [ColumnType: String] = [
         .tiny: "tinyint", .short: "smallint", .int24: "mediumint", .long: "int", .longLong: "bigint",
     ]
     /// By `geometry_type`, from 0 on.
-    private static let geometryNames = [
+    static let geometryNames = [
         "geometry", "point", "linestring", "polygon", "multipoint", "multilinestring", "multipolygon", "geometrycollection",
     ]
 

@@ -10,11 +10,31 @@ struct DeclaredColumn: Hashable, Sendable {
     var defaultValue: ColumnFill?
     /// True for NULL, false for NOT NULL; nil if the definition has neither.
     var isNullable: Bool?
+    /// The value of DEFAULT at the time of the statement; nil if the definition has none.
+    var initialValue: InitialValue?
+    /// Whether it has AUTO_INCREMENT.
+    var isNumbered = false
+    /// MariaDB's COMPRESSED.
+    var isCompressed = false
 
     init(_ schema: ColumnSchema) { self.schema = schema }
 
     /// Whether the column is NOT NULL.
     var isMandatory: Bool { isNullable == false || isPrimaryKey }
+
+    /// Whether the server may have made the column NOT NULL. A strict server refuses the statement then if a row has NULL, and others store
+    /// another value.
+    func refusesNull(_ clock: StatementClock) -> Bool { isMandatory || isNumbered || hasOldTimestampRules(clock) }
+
+    private func hasOldTimestampRules(_ clock: StatementClock) -> Bool {
+        schema.type == "timestamp" && isNullable != true && !clock.hasExplicitDefaults
+    }
+
+    /// The value that the rows of a table get if the column is added.
+    func valueOfExistingRows(_ clock: StatementClock) -> InitialValue {
+        if isNumbered || schema.isGenerated { return .unknown }
+        return initialValue ?? (defaultValue != nil || hasOldTimestampRules(clock) ? .unknown : isMandatory ? .implicit : .null)
+    }
 
     /// The value of the column in new rows for which an INSERT gives none.
     var fill: ColumnFill {

@@ -35,7 +35,7 @@ extension DefinitionReader {
                     try advance()
                 }
             case "null": definition.isNullable = true
-            case "auto_increment": definition.defaultValue = .changing
+            case "auto_increment": definition.setNumbered()
             case "unique":
                 try advance()
                 try skip("key")
@@ -55,7 +55,7 @@ extension DefinitionReader {
             case "invisible": definition.schema.isVisible = false
             case "default":
                 try advance()
-                definition.defaultValue = try defaultValue()
+                try takeDefault(of: &definition)
                 continue
             case "on":
                 // ON UPDATE CURRENT_TIMESTAMP
@@ -78,6 +78,7 @@ extension DefinitionReader {
                 continue
             case "compressed":
                 // MariaDB's COMPRESSED=zlib
+                definition.isCompressed = true
                 try advance()
                 if isSymbol(.equal) {
                     try advance()
@@ -105,47 +106,6 @@ extension DefinitionReader {
         }
         definition.schema.isVirtual = definition.schema.isGenerated && !isStored
         return definition
-    }
-
-    /// Reads the value that a DEFAULT gives to new rows, and moves past it.
-    private mutating func defaultValue() throws(SQLError) -> ColumnFill {
-        var text = ""
-        while isSymbol(.minus) || isSymbol(.plus) {
-            if isSymbol(.minus) { text += "-" }
-            try advance()
-        }
-        // `_latin1 'a'`, `DATE '2026-11-21'`
-        if let word, case .string = try next().kind {
-            text += word
-            try advance()
-        }
-        var value = ColumnFill.changing
-        switch token.kind {
-        case .string(let string): value = .constant("\(text)'\(string)'")
-        case .integer(let number): value = .constant("\(text)\(number)")
-        case .decimal(let number): value = .constant(text + number)
-        case .word(let word, _) where ["null", "true", "false"].contains(word.lowercased()): value = .constant(word.lowercased())
-        default: break
-        }
-        try skipValue()
-        return value
-    }
-
-    /// Moves past a default: a literal, a function's call, or an expression in parentheses.
-    private mutating func skipValue() throws(SQLError) {
-        while isSymbol(.minus) || isSymbol(.plus) { try advance() }
-        if isSymbol(.openParenthesis) { return try skipParentheses() }
-        // NEXT VALUE FOR a sequence of MariaDB's.
-        if isWord("next") { try skip(anyOf: ["next", "value", "for"]) }
-        let isWord = word != nil
-        if token.kind != .end { try advance() }
-        if isSymbol(.dot) {
-            try advance()
-            try advance()
-        }
-        // The arguments of a function, or the string after `_latin1`, `DATE` and similar words.
-        if isWord, isSymbol(.openParenthesis) { return try skipParentheses() }
-        while case .string = token.kind { try advance() }
     }
 
     /// Reads `CHARACTER SET x`, `CHARSET=x` or `COLLATE x`. Returns nil if none of them begins here, and `.some(nil)` if the charset is not
@@ -206,7 +166,7 @@ extension DefinitionReader {
         column.setDefaultNumbers(isMariaDB: isMariaDB)
         if first == "serial" { column.isUnsigned = true }
         var definition = DeclaredColumn(column)
-        if first == "serial" { definition.defaultValue = .changing }
+        if first == "serial" { definition.setNumbered() }
         if let charset { definition.setCharset(charset) }
         if column.type == "longtext", type == "json" { definition.setCharset(.utf8mb4) }
         return definition
@@ -214,6 +174,11 @@ extension DefinitionReader {
 }
 
 extension DeclaredColumn {
+    fileprivate mutating func setNumbered() {
+        isNumbered = true
+        defaultValue = .changing
+    }
+
     fileprivate mutating func setCharset(_ charset: Charset?) {
         // COLLATE may come before CHARACTER SET, and names the same charset.
         schema.charset = schema.charset ?? charset

@@ -12,6 +12,7 @@ struct TableDefinition: Hashable, Sendable {
         var table = TableSchema(
             database: name.database, name: name.table, columns: columns.map { $0.column(inTableOf: charset) }, primaryKey: primaryKey)
         table.mandatoryColumns = Set(columns.filter(\.isMandatory).map(\.schema.name) + primaryKey.map(\.column))
+        table.charset = charset
         table.foreignKeys = foreignKeys
         for index in foreignKeys.indices where foreignKeys[index].parentDatabase.isEmpty {
             table.foreignKeys[index].parentDatabase = name.database

@@ -38,6 +38,9 @@ struct DefinitionReader {
     /// In small letters; nil if the token is not a word without quotes.
     var word: String? { token.word }
 
+    /// The token as it is written.
+    var tokenBytes: ArraySlice<UInt8> { tokenizer.bytes(of: token) }
+
     func isWord(_ word: String) -> Bool { self.word == word }
 
     func isSymbol(_ symbol: SQLSymbol) -> Bool { token.kind == .symbol(symbol) }

@@ -19,8 +19,6 @@ struct ScriptedTables {
 
     private struct Entry {
         var schema: TableSchema
-        /// The charset of new columns; nil if it is not known.
-        var charset: Charset?
 
         var name: TableName { TableName(database: schema.database, table: schema.name) }
     }
@@ -78,7 +76,7 @@ struct ScriptedTables {
 
     /// - Parameter keepsExisting: IF NOT EXISTS.
     mutating func create(_ name: TableName, _ definition: TableDefinition, keepsExisting: Bool) {
-        create(name, Entry(schema: definition.schema(named: name), charset: definition.charset), keepsExisting: keepsExisting)
+        create(name, Entry(schema: definition.schema(named: name)), keepsExisting: keepsExisting)
     }
 
     /// - Parameter model: The table after LIKE; nil if the statement does not show the columns.
@@ -168,13 +166,13 @@ struct ScriptedTables {
     private mutating func alterColumns(of index: Int, _ edits: [ColumnEdit]) throws(TableLayout.Misfit) {
         guard var entry = entries[index].take() else { return }
         let before = entry.schema.columns
-        var layout = TableLayout(columns: before.map { TableLayout.Column(name: $0.name, definition: $0) }, charset: entry.charset)
+        var layout = TableLayout(columns: before.map { TableLayout.Column(name: $0.name, definition: $0) }, charset: entry.schema.charset)
         for (place, column) in before.enumerated() {
             layout.columns[place].origin = place
             layout.columns[place].isMandatory = entry.schema.mandatoryColumns.contains(column.name)
         }
         try layout.apply(edits, by: 0)
-        entry.charset = layout.charset
+        entry.schema.charset = layout.charset
         entry.schema.columns = []
         // The new names of the columns that stay, by their old names in lowercase.
         var names: [String: String] = [:]

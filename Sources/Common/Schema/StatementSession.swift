@@ -10,6 +10,7 @@ extension TableStatement {
         /// The id of the connection. Its temporary tables hide other tables with the same names from its statements.
         var threadID: UInt32 = 0
         var isMariaDB = false
+        var clock = StatementClock()
     }
 }
 
@@ -22,12 +23,20 @@ extension TableStatement.Session {
         static let noBackslashEscapes: UInt64 = 1 << 20
     }
 
+    /// `OPTION_EXPLICIT_DEF_TIMESTAMP` in MariaDB's `sql_priv.h`.
+    private static let explicitDefaultsOption: UInt32 = 1 << 24
+
     /// The session of a QUERY event.
     init(_ query: borrowing QueryEvent, isMariaDB: Bool) {
         self.init(database: query.database.string, threadID: query.threadID, isMariaDB: isMariaDB)
+        clock.seconds = query.timestamp
         guard let state = try? QueryStatusVariables(decoding: query.statusVariables) else { return }
         charset = state.charset.map { Charset(collation: UInt64($0.client)) } ?? .unknown
         sqlMode = state.sqlMode ?? 0
+        clock.microseconds = state.microseconds
+        clock.timeZone = state.timeZone?.string
+        clock.hasExplicitDefaults =
+            isMariaDB ? (state.options?.rawValue ?? 0) & Self.explicitDefaultsOption != 0 : state.explicitDefaultsForTimestamp == true
     }
 
     var mode: SQLTokenizer.Mode {
@@ -48,5 +57,28 @@ extension TableStatement.Session {
         var decoder = StatementDecoder()
         decoder.append(text, in: charset, to: &sink)
         return sink.bytes.array
+    }
+}
+
+/// The settings of a statement that determine which times it stores.
+struct StatementClock: Hashable, Sendable {
+    /// When the statement began, in seconds since 1970; nil if that is not known.
+    var seconds: UInt32?
+    /// Servers log the fraction and the zone only if the statement has used them.
+    var microseconds: UInt32?
+    var timeZone: String?
+    /// Whether explicit_defaults_for_timestamp is known to be on. If it is off, a TIMESTAMP is NOT NULL unless it says NULL, and may have
+    /// the current time as its default.
+    var hasExplicitDefaults = false
+
+    /// Seconds by which the zone is ahead of UTC. Nil for SYSTEM and for names of places, whose rules only the server knows.
+    var offsetSeconds: Int? {
+        guard let timeZone else { return nil }
+        if timeZone == "UTC" { return 0 }
+        let parts = timeZone.dropFirst().split(separator: ":").map { UInt8($0) }
+        guard timeZone.hasPrefix("+") || timeZone.hasPrefix("-"), parts.count == 2, let hours = parts[0], let minutes = parts[1] else {
+            return nil
+        }
+        return (Int(hours) * 60 + Int(minutes)) * (timeZone.hasPrefix("-") ? -60 : 60)
     }
 }

@@ -24,7 +24,11 @@ extension TableHistory {
         case .gone(let statement): throw TableLineage.Gap("the log does not say what the table was before that", by: statement)
         case .life(let life):
             forward = lives.forward(life, after: count)
-            backward = lives.backward(life, after: count, today: today)
+            var past = lives.backward(life, after: count, today: today)
+            past = past.flatMap { layout in Result { () throws(TableLineage.Gap) in try layout.placed(by: map) } }
+            let earlier = lives.lives[life].steps[..<lives.lives[life].stepCount(before: count)]
+            if case .failure = forward { past = past.map { $0.recalling(earlier) } }
+            backward = past
         }
         let layout = try Self.agreed(forward, backward)
         do throws(TableLayout.Misfit) { return try layout.fitted(to: map) } catch { throw TableLineage.Gap(error.reason) }
@@ -54,5 +58,35 @@ extension TableHistory {
         case (.success(let layout), .failure), (.failure, .success(let layout)): return layout
         case (.failure(let gap), .failure(let other)): throw other.statement == nil ? gap : other
         }
+    }
+}
+
+extension TableLayout {
+    /// Each TABLE_MAP may look back over so many statements, so they must not grow with the log.
+    private static let maxRecalledSteps = 64
+
+    /// The same columns. One whose definition is not known gets it from the last earlier statement that has defined it.
+    fileprivate func recalling(_ steps: ArraySlice<TableLineage.Step>) -> TableLayout {
+        var layout = self
+        // The columns that are sought, by the names that they have after the step.
+        var sought = Dictionary(columns.indices.filter { columns[$0].definition == nil }.map { (columns[$0].key, $0) }) { $1 }
+        for step in steps.suffix(Self.maxRecalledSteps).reversed() {
+            guard !sought.isEmpty, case .success(let edits) = step.edits else { break }
+            if edits.contains(where: { if case .convert = $0.kind { true } else { $0.isConditional } }) { break }
+            var renamed: [String: Int] = [:]
+            for edit in edits {
+                switch edit.kind {
+                case .add(let declared, _), .redefine(_, let declared, _):
+                    guard let index = sought.removeValue(forKey: declared.schema.name.lowercased()) else { continue }
+                    var schema = declared.column(inTableOf: nil)
+                    schema.name = columns[index].name
+                    if !schema.isUnsettled { layout.columns[index].definition = schema }
+                case .rename(let name, let newName): renamed[name.lowercased()] = sought.removeValue(forKey: newName.lowercased())
+                default: break
+                }
+            }
+            sought.merge(renamed) { $1 }
+        }
+        return layout
     }
 }

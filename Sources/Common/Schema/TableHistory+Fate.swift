@@ -57,7 +57,8 @@ extension TableHistory {
             TableToday.Column(
                 name: column.name, definition: column.definition, isMandatory: column.isMandatory,
                 redefinedBy: column.redefined.map { statements[$0] }, origin: column.origin,
-                addition: column.addition.map { ColumnAddition(statement: statements[$0.statement], fill: $0.fill) })
+                addition: column.addition.map { ColumnAddition(statement: statements[$0.statement], fill: $0.fill) },
+                stages: layout.stages?.stages(of: column, statements) ?? [])
         }
         var last = firstName == lastName ? TableName(database: map.database, table: map.table) : spellings[lastName] ?? lastName
         if let schema, !schema.database.isEmpty { last = TableName(database: schema.database, table: schema.name) }

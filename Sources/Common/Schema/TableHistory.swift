@@ -91,7 +91,7 @@ public struct TableHistory: Sendable {
         if doubtsCase, folded.isEmpty, statement.actions.contains(where: { $0 != $0.folded }) { folded = [folding] }
         for index in folded.indices { folded[index].add(statement, at: order, place: place) }
         let order = max(order, statements.last?.order ?? 0)
-        statements.append(LoggedStatement(order: order, place: place, excerpt: statement.excerpt))
+        statements.append(LoggedStatement(order: order, place: place, excerpt: statement.excerpt, clock: statement.clock))
         byteCount += statement.byteEstimate + place.utf8.count
         guard !isFull else { return }
         if foldsTableNames { for case .rename(_, let name, _) in statement.actions { spellings[name.folded] = name } }
@@ -113,6 +113,12 @@ public struct TableHistory: Sendable {
     package mutating func addRows(database: String, table: String) {
         for index in folded.indices { folded[index].addRows(database: database, table: table) }
         lives.takeRows(of: name(database, table), after: statements.count)
+    }
+
+    /// Takes the definitions that tables had before the first statement. It must be called before that statement is added.
+    package mutating func begin(with tables: [TableSchema]) {
+        lives.former = FormerTables(tables)
+        for index in folded.indices { folded[index].begin(with: tables) }
     }
 
     /// Whether a statement after a position changed the table's columns, its name or its rows, or dropped it. This is cheap.

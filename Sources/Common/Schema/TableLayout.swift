@@ -16,6 +16,8 @@ struct TableLayout: Hashable, Sendable {
         var renamed: Int?
         var moved: Int?
         var redefined: Int?
+        /// Why its position is not known, after a statement that dropped or moved it was undone; nil if it is known.
+        var misplacement: TableLineage.Gap?
         /// Whether a statement has defined it as NOT NULL.
         var isMandatory = false
         /// The statement that added it to an existing table, and the value that it has in rows for which an INSERT gives none.
@@ -36,6 +38,8 @@ struct TableLayout: Hashable, Sendable {
 
     struct Addition: Hashable, Sendable {
         var statement: Int
+        /// The name that it was given, in lowercase. With the statement, it identifies the column.
+        var key: String
         var fill: ColumnFill
     }
 
@@ -48,9 +52,14 @@ struct TableLayout: Hashable, Sendable {
     /// The charset of new columns that do not name one; nil if it is not known.
     var charset: Charset?
     /// The statement that dropped a column, by the column's ``Column/origin``. Columns without an origin are not included.
-    var dropped: [Int: Int] = [:]
+    private(set) var dropped: [Int: Int] = [:]
     /// The last statement that changed the primary key.
     private(set) var rekeyed: Int?
+
+    /// What statements made of the columns since ``untouched``; nil if that is not recorded.
+    private(set) var stages: ColumnStages?
+    /// Whether some columns have numbers in place of their names.
+    private var isNumbered = false
 
     init(columns: [Column], charset: Charset? = nil) {
         self.columns = columns
@@ -59,7 +68,9 @@ struct TableLayout: Hashable, Sendable {
 
     /// Estimated bytes that the columns take in memory, without their names and the texts of labels.
     var byteEstimate: Int {
-        columns.reduce(0) { $0 + MemoryLayout<Column>.stride + ($1.definition?.labels.count ?? 0) * MemoryLayout<String>.stride }
+        columns.reduce(stages?.byteEstimate ?? 0) {
+            $0 + MemoryLayout<Column>.stride + ($1.definition?.labels.count ?? 0) * MemoryLayout<String>.stride
+        }
     }
 
     /// The most changes of one statement. Servers do not accept more either.
@@ -73,8 +84,23 @@ struct TableLayout: Hashable, Sendable {
             layout.columns[index].addition = nil
         }
         layout.dropped = [:]
+        layout.stages = ColumnStages()
         layout.rekeyed = nil
         return layout
+    }
+
+    /// What statements have recorded that later statements neither read nor overwrite.
+    typealias Past = (dropped: [Int: Int], stages: ColumnStages?)
+
+    mutating func removePast() -> Past {
+        defer { (dropped, stages) = ([:], stages.map { _ in ColumnStages() }) }
+        return (dropped, stages)
+    }
+
+    /// Puts back what was removed before the statements that were applied since.
+    mutating func prepend(_ past: Past) {
+        dropped.merge(past.dropped) { $1 }
+        stages = past.stages?.followed(by: stages ?? ColumnStages())
     }
 
     private func places() throws(Misfit) -> [String: Int] {
@@ -115,6 +141,8 @@ struct TableLayout: Hashable, Sendable {
             guard let (name, _) = edit.changed else { continue }
             guard let index = places[name.lowercased()] else {
                 if case .setDefault = edit.kind { continue }
+                // If the name of a column is not known, its new name does not matter.
+                if case .rename = edit.kind, isNumbered { continue }
                 if edit.isConditional { continue }
                 throw Self.missing(name)
             }
@@ -135,6 +163,7 @@ struct TableLayout: Hashable, Sendable {
             case .redefine(_, let column, _):
                 let schema = column.column(inTableOf: charset)
                 columns[index].definition = schema.isUnsettled ? nil : schema
+                stages?.append(.defined(column, schema), by: statement, to: columns[index])
                 columns[index].isNeverText = false
                 columns[index].redefined = statement
                 columns[index].isMandatory = column.isMandatory
@@ -162,8 +191,10 @@ struct TableLayout: Hashable, Sendable {
         switch edit.kind {
         case .add(let added, let wanted):
             if edit.isConditional, places[added.schema.name.lowercased()] != nil { return }
-            column = Column(added.column(inTableOf: charset))
-            column.addition = Addition(statement: statement, fill: added.fill)
+            let schema = added.column(inTableOf: charset)
+            column = Column(schema)
+            column.addition = Addition(statement: statement, key: column.key, fill: added.fill)
+            stages?.append(.defined(added, schema), by: statement, to: column)
             column.redefined = statement
             column.isMandatory = added.isMandatory
             place = wanted
@@ -198,6 +229,7 @@ struct TableLayout: Hashable, Sendable {
                 let isKnown = definition.convert(to: charset) && !definition.isUnsettled && !isDoubtful
                 columns[index].definition = isKnown ? definition : nil
             }
+            stages?.append(.converted(charset), by: statement, to: columns[index])
             columns[index].redefined = statement
         }
     }
@@ -206,21 +238,29 @@ struct TableLayout: Hashable, Sendable {
 
     /// Undoes the changes of one ALTER TABLE.
     ///
-    /// - Throws: ``Misfit`` if the changes do not fit the columns, or do not show where each column was before.
-    mutating func undo(_ edits: [ColumnEdit]) throws(Misfit) {
+    /// The statement does not show where a column was that it has dropped or moved; see ``placed(by:)``.
+    ///
+    /// - Parameter statement: Its number.
+    /// - Throws: ``Misfit`` if the changes do not fit the columns.
+    mutating func undo(_ edits: [ColumnEdit], by statement: Int) throws(Misfit) {
         let places = try places()
         var isAdded = [Bool](repeating: false, count: columns.count)
+        var restored: [Column] = []
         for edit in edits {
             if case .setDefault = edit.kind { continue }
             if edit.isConditional { throw Misfit(reason: "whether it had an effect is not known") }
-            if case .drop(let name) = edit.kind { throw Misfit(reason: "where the column `\(name)` was is not known") }
+            if case .drop(let name) = edit.kind {
+                restored.append(Column(name: name, definition: nil))
+                restored[restored.count - 1].misplacement = Self.misplacement(of: name, "was", by: statement)
+                continue
+            }
             if case .show = edit.kind { continue }
             guard let (name, newName) = edit.changed ?? edit.added else { continue }
             guard let index = places[newName.lowercased()] else { throw Self.missing(newName) }
             switch edit.kind {
             case .add: isAdded[index] = true
             case .redefine(_, _, let place):
-                if place != nil { throw Misfit(reason: "where the column `\(name)` was before is not known") }
+                if place != nil { columns[index].misplacement = Self.misplacement(of: name, "was before", by: statement) }
                 columns[index].name = name
                 columns[index].definition = nil
             case .rename:
@@ -229,7 +269,7 @@ struct TableLayout: Hashable, Sendable {
             case .show, .setDefault, .changeKey, .drop, .convert, .setCharset: break
             }
         }
-        columns = columns.indices.filter { !isAdded[$0] }.map { columns[$0] }
+        columns = columns.indices.filter { !isAdded[$0] }.map { columns[$0] } + restored
         for edit in edits {
             switch edit.kind {
             case .show(let name, _): if let index = index(of: name) { columns[index].definition = nil }
@@ -238,6 +278,10 @@ struct TableLayout: Hashable, Sendable {
             }
         }
         _ = try self.places()
+    }
+
+    private static func misplacement(of name: String, _ verb: String, by statement: Int) -> TableLineage.Gap {
+        TableLineage.Gap("\(SchemaGap.positionPrefix) `\(name)` \(verb) is not known", by: statement)
     }
 
     /// Forgets what CONVERT TO CHARACTER SET changed: the charset of text, the length of TEXT, and whether it was text at all if it is binary
@@ -275,6 +319,31 @@ extension TableLayout {
                 return Column(name: name, definition: ColumnSchema.text(column, named: name))
             })
         for index in columns.indices { columns[index].setOrigin(index, in: map) }
+        isNumbered = map.columns.contains { $0.name == nil }
+    }
+
+    /// The same columns, with a column that was dropped or moved at the only position where the types of an event allow it.
+    ///
+    /// - Throws: why the position of a column is not known.
+    func placed(by map: TableMapEvent) throws(TableLineage.Gap) -> TableLayout {
+        guard let lost = columns.last(where: { $0.misplacement != nil }), let gap = lost.misplacement else { return self }
+        var layout = self
+        layout.columns = columns.filter { $0.misplacement == nil }
+        guard columns.count == map.columns.count else { throw gap }
+        if map.columns.allSatisfy({ $0.name != nil }) {
+            for (index, mapped) in map.columns.enumerated() where index <= layout.columns.count {
+                guard let column = columns.first(where: { $0.misplacement != nil && $0.key == mapped.name?.lowercased() }) else { continue }
+                layout.columns.insert(column, at: index)
+            }
+        } else {
+            func fits(_ pair: (Column, TableMapEvent.Column)) -> Bool { pair.0.definition?.contradicts(pair.1) != true }
+            let before = zip(layout.columns, map.columns).prefix(while: fits).count
+            let after = zip(layout.columns.reversed(), map.columns.reversed()).prefix(while: fits).count
+            guard before + after == layout.columns.count else { throw gap }
+            layout.columns.insert(lost, at: before)
+        }
+        guard layout.columns.count == columns.count else { throw gap }
+        return layout
     }
 
     /// The same columns, each with its index in an event as its origin.

@@ -38,7 +38,7 @@ extension TableLineage {
         /// If the results take more memory, by a rough estimate, they are forgotten.
         private static let maxBytes = 64 << 20
 
-        /// The columns at the end of some steps, by the columns at their beginning. Both lack the columns that were dropped before.
+        /// The columns at the end of some steps, by the columns at their beginning. Both lack their ``TableLayout/Past``.
         var ends: [Start: Layouts] = [:]
         var trails: [Trail.Key: Trail] = [:]
         var workCount = 0
@@ -97,15 +97,14 @@ extension TableLineage {
     private func apply(_ steps: Range<Int>, of life: Int, to layout: TableLayout, _ results: inout Results) -> Layouts {
         results.makeRoom()
         var current = Layouts.success(layout)
-        var passed: [(start: Start, dropped: [Int: Int])] = []
+        var passed: [(start: Start, past: TableLayout.Past)] = []
         var passedBytes = 0
         for index in steps {
             guard case .success(var layout) = current else { break }
             if index % Self.stride == 0, steps.upperBound - index > Self.stride, passedBytes <= TableHistory.maxBytes {
-                let dropped = layout.dropped
-                layout.dropped = [:]
+                let past = layout.removePast()
                 let start = Start(life: life, steps: index..<steps.upperBound, layout: layout)
-                passed.append((start, dropped))
+                passed.append((start, past))
                 passedBytes += layout.byteEstimate
                 current = .success(layout)
                 if let end = results.ends[start] {
@@ -116,10 +115,12 @@ extension TableLineage {
             current = current.applying(lives[life].steps[index])
             results.workCount += 1
         }
-        for (start, dropped) in passed.reversed() {
-            if results.ends.updateValue(current, forKey: start) == nil { results.byteCount += start.layout.byteEstimate }
+        for (start, past) in passed.reversed() {
+            if results.ends.updateValue(current, forKey: start) == nil {
+                results.byteCount += start.layout.byteEstimate + current.byteEstimate
+            }
             guard case .success(var layout) = current else { continue }
-            layout.dropped.merge(dropped) { $1 }
+            layout.prepend(past)
             current = .success(layout)
         }
         return current
@@ -138,6 +139,7 @@ extension TableLineage {
             guard let definition = column.definition else { throw Gap("the definition of `\(column.name)` is not known", by: statement) }
             var declared = DeclaredColumn(definition)
             declared.hasCharset = true
+            declared.isNullable = !column.isMandatory
             // The copy may have given any value to a new column.
             declared.defaultValue = .changing
             edits.append(ColumnEdit(kind: known.contains(column.key) ? .redefine(column.name, declared, place) : .add(declared, place)))
@@ -239,7 +241,7 @@ extension Result<TableLayout, TableLineage.Gap> {
 
     /// The columns before a step.
     fileprivate func undoing(_ step: TableLineage.Step) -> Self {
-        following(step) { layout, edits throws(TableLayout.Misfit) in try layout.undo(edits) }
+        following(step) { layout, edits throws(TableLayout.Misfit) in try layout.undo(edits, by: step.statement) }
     }
 
     private func following(

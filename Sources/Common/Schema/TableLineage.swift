@@ -84,6 +84,7 @@ struct TableLineage: Sendable {
     private(set) var lives: [Life] = []
     /// Estimated bytes that all columns take in memory. Columns that several tables share are counted once.
     private(set) var byteCount = 0
+    var former = FormerTables([])
     private var temporaries: Set<TemporaryName> = []
     /// The names of the tables that tools for online schema changes have created for their work.
     private(set) var shadows: Set<TableName> = []
@@ -241,7 +242,8 @@ struct TableLineage: Sendable {
     /// CREATE TABLE.
     private mutating func life(of name: TableName) -> Int {
         if let life = holder(of: name) { return life }
-        lives.append(Life(name: name, origin: .failure(Self.unseen), latest: .failure(Self.unseen), lastChange: -1))
+        let origin: Result<TableLayout, Gap> = (isAbsent(name) ? nil : former[name]).map { .success($0) } ?? .failure(Self.unseen)
+        lives.append(Life(name: name, origin: origin, latest: origin, lastChange: -1))
         let last = databases[name.database]?.holders[name.table]?.last?.after
         hold(name, lives.count - 1, (last ?? (databases[name.database]?.clearings.last).map { $0 + 1 } ?? 0) - 1)
         return lives.count - 1

@@ -11,6 +11,8 @@ public struct TableSchema: Hashable, Sendable {
     public var primaryKey: [KeyPart]
     /// Names of the columns that are NOT NULL, as far as that is known.
     public var mandatoryColumns: Set<String> = []
+    /// The charset of new columns; nil if it is not known.
+    var charset: Charset?
     public var foreignKeys: [ForeignKey] = []
     /// Names of the triggers; nil if the account that read the schema may not see them.
     public var triggers: [String]? = []

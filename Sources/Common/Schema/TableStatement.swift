@@ -74,6 +74,7 @@ public struct TableStatement: Hashable, Sendable {
     /// The beginning of its text in UTF-8, on one line and without passwords.
     public let excerpt: String
     let threadID: UInt32
+    let clock: StatementClock
     private(set) var actions: [Action]
     private let textByteCount: Int
 
@@ -105,6 +106,7 @@ public struct TableStatement: Hashable, Sendable {
         guard !parser.actions.isEmpty else { return nil }
         actions = parser.actions
         threadID = session.threadID
+        clock = session.clock
         excerpt = StatementExcerpt.text(of: bytes, session.mode)
         textByteCount = bytes.count
     }

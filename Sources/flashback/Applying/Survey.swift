@@ -53,6 +53,9 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
 
     init(_ survey: Survey) { self.survey = survey }
 
+    /// A run must stay the same run if a table is altered before it is continued.
+    static var takesMigratedRows: Bool { false }
+
     mutating func enter(_ format: FileFormat) { knownPlan = nil }
     mutating func beginStatement() {}
     mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
@@ -75,9 +78,8 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
             knownAction = plan.event.action
             if !UndoTable.knowsNames(of: map) { survey.namelessTables.insert(TableName(database: map.database, table: map.table)) }
             // The server has the table as it is today, so its present names are needed.
-            let today = map.renamed
-            let name = TableName(database: today.database, table: today.table)
-            survey.tables[name, default: []].formUnion(today.columns.compactMap(\.name).filter { !UndoTable.isHidden($0) })
+            let (name, columns) = map.namesToday
+            survey.tables[name, default: []].formUnion(columns.filter { !UndoTable.isHidden($0) })
             survey.statements[name, default: []].insert(plan.event.action.undoingStatement)
         }
         beginPart(.rows)

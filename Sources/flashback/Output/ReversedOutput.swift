@@ -5,6 +5,9 @@ import ToolArguments
 protocol ReversedOutput: ~Copyable {
     /// Whether it uses ``addTable(_:_:checksum:)``.
     static var takesTables: Bool { get }
+    /// Whether it takes the rows of a table that was altered as they would be today; see ``TableMigration``. Otherwise it takes them as they
+    /// are in the log.
+    static var takesMigratedRows: Bool { get }
     /// Begins events of a format.
     mutating func enter(_ format: FileFormat) throws(ToolError)
     /// Begins a statement. The row events that follow belong to it.
@@ -31,6 +34,7 @@ protocol ReversedOutput: ~Copyable {
 
 extension ReversedOutput where Self: ~Copyable {
     static var takesTables: Bool { true }
+    static var takesMigratedRows: Bool { true }
     func move(to place: EventPlace) {}
     func keepRows(of table: TableMapEvent) {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}

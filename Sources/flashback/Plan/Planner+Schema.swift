@@ -37,7 +37,8 @@ extension Planner {
             default: break
             }
             return Obstacle(
-                reason: "the schema \(schema.source) does not show which columns \(name) had then: \(gap)", needsSchema: true)
+                reason: "the schema \(schema.source) does not show which columns \(name) had then: \(gap)\(gap.advice(hasSchema: true))",
+                needsSchema: true)
         // If the table does not exist any more, the statements that removed it are judged.
         case .former(nil): return nil
         case .same(let description), .former(let description?):

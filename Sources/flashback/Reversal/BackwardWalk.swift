@@ -10,6 +10,8 @@ struct WalkOptions: Sendable {
     /// The changes of tables, when all of them are known.
     var history: TableHistory?
     var shadows = ShadowTables()
+    /// What the rows of altered tables are migrated for.
+    var target = TableMigration.Target.sql
     /// The limit for a compressed transaction in memory.
     var maxMemory = 16 << 20
     var temporaryFolder = "/tmp"
@@ -28,6 +30,10 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private let renames: Bool
     private let selector = Selector()
     private let buffers = Buffers()
+    private let migrator = RowMigrator()
+    private var migrations: TableMigrations
+    /// The migration for the rows of the last plan; nil if they need none.
+    private var migration: TableMigration?
 
     private var format: FileFormat?
     /// The file of the tables that the decoder knows.
@@ -59,14 +65,19 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private final class Definitions {
         private let schema: SchemaStore?
         private let history: TableHistory?
+        /// Whether the statements of the log take the place of a schema. They are not known yet when ``Examination`` selects rows by their
+        /// values, and all passes must select the same rows.
+        private let usesLog: Bool
 
         init(_ options: WalkOptions) {
             schema = options.schema
             history = options.history
+            usesLog = options.schema == nil && options.filter.conditions.isEmpty
         }
 
         func complete(_ map: inout TableMapEvent, at order: UInt64) {
             _ = schema?.match(&map, at: order)
+            if usesLog, !UndoTable.knowsNames(of: map) { try? history?.complete(&map, at: order) }
             map.fate = history?.change(of: map, at: order)
         }
     }
@@ -93,6 +104,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         hasConditions = !options.filter.conditions.isEmpty
         renames = !options.rewrite.isEmpty
         definitions = Definitions(options)
+        migrations = TableMigrations(for: options.target)
         let format = FormatDescriptionEvent(serverVersion: "", postHeaderLengths: [], checksum: nil)
         decoder = RowDecoder(format: format, namesLabels: true)
         layout = EventLayout(format)
@@ -134,6 +146,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         isMariaDB = next.isMariaDB
         verdict = nil
         conditions.removeAll()
+        migrations.enter(next)
         try output.enter(next)
     }
 
@@ -268,7 +281,11 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         let map = try decoder.addTable(event, checksum: checksum) { [definitions, order] in definitions.complete(&$0, at: order) }
         guard isWanted(map), !statementTables.contains(map.tableID) else { return }
         statementTables.append(map.tableID)
-        output.addTable(event, map, checksum: checksum)
+        guard Output.takesTables, Output.takesMigratedRows, map.fate != nil, let migration = migrations.migration(of: map) else {
+            return output.addTable(event, map, checksum: checksum)
+        }
+        let today = migration.tableMapEvent(try EventHeader(decoding: event), tableIDByteCount: layout.tableIDByteCount(.tableMap))
+        output.addTable(today.span.bytes, migration.map, checksum: .none)
     }
 
     // MARK: - Rows
@@ -310,6 +327,23 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(ToolError) {
+        guard let migration else { return try pass(event, header, plan) }
+        let migrator = migrator
+        do throws(CodecError) {
+            try migrator.migrate(event, header, plan, flagsOffset: layout.rowFlagsOffset(header.type), by: migration)
+        } catch { throw Self.damage(error) }
+        if let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled }) {
+            // ``AlterationOutput`` has found nothing in the same rows.
+            throw ToolError(.damaged, file: "", "the input has changed: a value of `\(finding.column)` \(finding.refusal.problem)")
+        }
+        for today in migrator.events.reversed() {
+            try pass(UnsafeRawBufferPointer(rebasing: migrator.bytes[today.range]).bytes, today.header, today.plan)
+        }
+    }
+
+    private mutating func pass(
+        _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
+    ) throws(ToolError) {
         // This is not called for an event that is skipped. The event that was undone before may be the last one of its statement, and the
         // output must then mark it.
         try output.makeRoom()
@@ -327,6 +361,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         if verdict?.plan !== plan {
             let isWanted = isWanted(plan.table)
             condition = isWanted && hasConditions ? condition(of: plan) : nil
+            migration = isWanted && Output.takesMigratedRows ? migrations.migration(of: plan.table) : nil
             verdict = (plan, isWanted && (condition != nil || !hasConditions))
         }
         return verdict?.isWanted == true && (!selectsKinds || filter.wants(ChangeKind(event.action)))

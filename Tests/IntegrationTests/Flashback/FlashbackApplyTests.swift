@@ -232,7 +232,7 @@ extension IntegrationTests {
 
             try await server.execute("ALTER TABLE fb.t MODIFY v VARCHAR(20) CHARSET latin1")
             let cut = try await Self.apply(to: server.flashbackURL, [file, "--table", "t"], expecting: 3)
-            #expect(cut.errors.contains("latin1 does not have every character of utf8mb4: ALTER TABLE fb.t MODIFY v"), "\(cut.errors)")
+            #expect(cut.errors.contains("does not fit into varchar(20) in latin1: ALTER TABLE fb.t MODIFY v"), "\(cut.errors)")
             #expect(try await server.query("SELECT * FROM fb.t").isEmpty)
         }
 

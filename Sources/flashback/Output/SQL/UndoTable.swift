@@ -67,7 +67,7 @@ final class UndoTable {
     ///   - event: A TABLE_MAP whose columns have names.
     ///   - comparesAll: See ``comparesAll``.
     init(_ event: TableMapEvent, comparesAll: Bool = false) {
-        let map = event.renamed
+        let map = event
         let definitions = event.columns.indices.map { event.fate?.changedDefinition(of: $0) }
         let comparisons = zip(event.columns, definitions).map { ColumnComparison($0, today: $1, namesLabels: true) }
         let parts = TableSQL(map, comparisons)

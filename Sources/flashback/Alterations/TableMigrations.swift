@@ -1,0 +1,30 @@
+import BinlogInput
+import Common
+
+/// The migrations of the tables of one file that were altered after their changes.
+struct TableMigrations {
+    private static let maxTables = 1024
+
+    let target: TableMigration.Target
+    private var isMariaDB = false
+    /// By the ids of the tables.
+    private var known: [UInt64: TableMigration] = [:]
+
+    init(for target: TableMigration.Target) { self.target = target }
+
+    /// Forgets all tables: their ids have another meaning in another file.
+    mutating func enter(_ format: FileFormat) {
+        isMariaDB = format.isMariaDB
+        known.removeAll()
+    }
+
+    /// The migration of a table; nil if its rows are right as they are.
+    mutating func migration(of map: TableMapEvent) -> TableMigration? {
+        guard let today = map.today else { return nil }
+        if known[map.tableID]?.former != map {
+            if known.count >= Self.maxTables { known.removeAll() }
+            known[map.tableID] = TableMigration(map, today, for: target, isMariaDB: isMariaDB)
+        }
+        return known[map.tableID].flatMap { $0.isNeedless ? nil : $0 }
+    }
+}
