@@ -127,8 +127,23 @@ struct JSONBWriter {
         // A small unsigned number would come back signed.
         case JSONB.uint16, JSONB.uint32, JSONB.opaque: return false
         case JSONB.uint64: return value.bytes.count >= 8 && littleEndian(UnsafeRawBufferPointer(rebasing: value.bytes[..<8])) >> 63 == 1
+        case JSONB.double:
+            return value.bytes.count < 8
+                || Self.isParsedExactly(Double(bitPattern: littleEndian(UnsafeRawBufferPointer(rebasing: value.bytes[..<8]))))
         default: return true
         }
+    }
+
+    /// Whether every server parses the text of a double as the same double.
+    ///
+    /// Before MySQL 9, the JSON parser reads all digits into a double, and divides that by a power of ten. The result is rounded correctly
+    /// only if both numbers are exact. They are with at most 15 digits, and at most 22 of them after the point.
+    private static func isParsedExactly(_ number: Double) -> Bool {
+        let magnitude = number.magnitude
+        guard magnitude < 1e14, magnitude >= 1e-7 else { return magnitude == 0 }
+        var scale = 1.0
+        while magnitude * scale < 1e14 { scale *= 10 }
+        return (magnitude * scale).rounded() / scale == magnitude
     }
 
     private mutating func write(_ value: JSONB.Value, asSQL: Bool, _ sink: inout ByteSink) throws(CodecError) {
@@ -259,9 +274,11 @@ struct JSONBWriter {
             if asSQL { sink.append(type == 10 || type == 14 ? " AS DATE)" : type == 11 ? " AS TIME(6))" : " AS DATETIME(6))") }
         default:
             if asSQL {
-                sink.append("x'")
+                // Later releases store all three forms as VARCHAR. MySQL 5.7 stores them as BIT, VAR_STRING and VARCHAR.
+                let isVarString = ColumnType(rawValue: type) == .varString
+                sink.append(ColumnType(rawValue: type) == .bit ? "x'" : isVarString ? "CAST(x'" : "_binary x'")
                 sink.append(hex: data)
-                return sink.append(UInt8(ascii: "'"))
+                return sink.append(isVarString ? "' AS BINARY)" : "'")
             }
             sink.append("\"base64:type")
             sink.append(decimal: UInt64(type))
@@ -275,7 +292,7 @@ struct JSONBWriter {
 
 extension ByteSink {
     /// Appends a string literal in utf8mb4: in quotes if it is plain ASCII, else in hexadecimal digits.
-    mutating func append(sqlText bytes: UnsafeRawBufferPointer) {
+    package mutating func append(sqlText bytes: UnsafeRawBufferPointer) {
         append("_utf8mb4")
         if isPlain(bytes) { return append(bytes, quoting: .sql) }
         append(" x'")
