@@ -181,7 +181,14 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     package func complete(_ map: inout TableMapEvent, at order: UInt64) {
         let isNamed = !map.columns.contains { $0.name == nil }
         let name = Name(database: map.database, table: map.table)
-        switch match(&map, at: order) {
+        let match = match(&map, at: order)
+        if let column = map.columns.first(where: \.hasMaskedLabels) {
+            notices.logLine(
+                about: "the labels of \(name.shown)",
+                "the schema \(source) shows ? for some characters, such as emojis: the values of `\(column.name ?? "")` of \(name.shown) "
+                    + "with a ? are printed by their numbers; binlog_row_metadata=FULL logs the real ones")
+        }
+        switch match {
         case .missing where !isNamed:
             let hint = database.restrictedAccount.map { ", or \($0) lacks the SELECT privilege for it" } ?? ""
             if !tables.isEmpty { reportOnce(name, "has no table \(name.shown)\(hint); its columns are printed by their numbers") }

@@ -7,6 +7,11 @@ extension MySQLConnection {
     public func databaseSchema() throws(ClientError) -> DatabaseSchema {
         // Names and labels are sent unchanged, whatever the server's default character set is.
         try query("SET NAMES utf8mb4")
+        // A server may hide the primary keys that it has generated, but its binlog has them. MariaDB prints the names in expressions in
+        // backticks only with these settings.
+        try query(
+            "SET @@SESSION.sql_quote_show_create=1, @@SESSION.sql_mode='' "
+                + "/*!80030 , @@SESSION.show_gipk_in_create_table_and_information_schema=1 */")
         let columns = try query(
             "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, COLUMN_TYPE, CHARACTER_SET_NAME, EXTRA, IS_NULLABLE "
                 + "FROM information_schema.COLUMNS WHERE TABLE_SCHEMA NOT IN (\(Self.systemDatabases)) "
@@ -37,6 +42,7 @@ extension MySQLConnection {
         try addTriggers(to: &tables, places, grants)
         try addForeignKeys(to: &tables, places)
         try addVersioning(to: &tables, places)
+        try addMentions(to: &tables, places)
         let seesAllTables = grants.statementToSeeAllTables == nil
         var schema = DatabaseSchema(tables: tables, knowsForeignKeys: seesAllTables)
         if !seesAllTables { schema.restrictedAccount = grants.account }
@@ -81,6 +87,43 @@ extension MySQLConnection {
             if let place = places[[row[0], row[1]]] { tables[place].isVersioned = true }
         }
     }
+
+    private func addMentions(to tables: inout [TableSchema], _ places: [[String]: Int]) throws(ClientError) {
+        let isOfUser = "TABLE_SCHEMA NOT IN (\(Self.systemDatabases))"
+        let indexed = try texts(
+            "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, INDEX_TYPE = 'HASH' AND NON_UNIQUE = 0 AND SEQ_IN_INDEX = 1 "
+                + "FROM information_schema.STATISTICS WHERE \(isOfUser)")
+        for row in indexed {
+            guard let place = places[[row[0], row[1]]] else { continue }
+            tables[place].mentions.inIndexes.insert(row[2].lowercased())
+            if isMariaDB, row[3] == "1" { tables[place].mentions.hashKeyCount += 1 }
+        }
+        let checks =
+            isMariaDB
+            ? "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"
+            : "SELECT TABLE_SCHEMA, TABLE_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS "
+                + "JOIN information_schema.TABLE_CONSTRAINTS USING (CONSTRAINT_SCHEMA, CONSTRAINT_NAME) WHERE CONSTRAINT_TYPE = 'CHECK'"
+        let sources = [
+            "SELECT TABLE_SCHEMA, TABLE_NAME, GENERATION_EXPRESSION FROM information_schema.COLUMNS "
+                + "WHERE GENERATION_EXPRESSION <> '' AND \(isOfUser)",
+            "SELECT TABLE_SCHEMA, TABLE_NAME, EXPRESSION FROM information_schema.STATISTICS WHERE COLUMN_NAME IS NULL AND \(isOfUser)",
+            checks,
+        ]
+        for source in sources {
+            let rows: [[String]]
+            do { rows = try texts(source) } catch {
+                // A release without the column or the table does not have such expressions either.
+                guard case .server(let code) = error.code, Self.unknownNameErrors.contains(code.rawValue) else { throw error }
+                continue
+            }
+            for row in rows {
+                if let place = places[[row[0], row[1]]] { tables[place].mentions.add(expression: row[2]) }
+            }
+        }
+    }
+
+    /// ER_BAD_FIELD_ERROR and ER_UNKNOWN_TABLE.
+    private static let unknownNameErrors: Set<UInt16> = [1054, 1109]
 
     /// The rows of an answer as text, with an empty text for NULL.
     private func texts(_ sql: String) throws(ClientError) -> [[String]] {

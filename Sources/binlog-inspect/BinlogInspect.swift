@@ -134,6 +134,9 @@ struct BinlogInspect: ParsableCommand {
             valueName: "charset"))
     var statementCharset: String?
 
+    @OptionGroup
+    var zone: WriterZoneOption
+
     @Flag(name: [.long, .customLong("stop-never")], help: "At the end of the last input, wait for new events. SIGINT ends this.")
     var follow = false
 
@@ -194,6 +197,7 @@ struct BinlogInspect: ParsableCommand {
             throw ValidationError(
                 "--history already names the table; leave out --table, --database, --exclude-table and --exclude-database")
         }
+        guard zone.writerTimeZone == nil || format == .sql else { throw ValidationError("--writer-time-zone is only for --format sql") }
         guard history == nil || format == .text else { throw ValidationError("--history has its own format; leave out --format") }
         guard !fullStatements || format == .text else {
             throw ValidationError("--full-statements is only for text and --history; json and sql always print whole statements")
@@ -239,6 +243,7 @@ struct BinlogInspect: ParsableCommand {
             format: history == nil ? format.options : .history, rows: try rowFilter(), limit: limit, writesInt64AsString: int64 == .string)
         options.print.rewrite = try filter.rewrite()
         options.print.interval = try intervalSeconds()
+        options.print.writerZone = zone.writerTimeZone
         options.print.showsWholeStatements = fullStatements
         options.print.statementCharset = statementCharset.flatMap { Charset(name: $0) } ?? .unknown
         options.print.schemaName = schema.map(Self.shown)

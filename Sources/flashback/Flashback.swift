@@ -36,6 +36,7 @@ struct Flashback: ParsableCommand {
               mysqlbinlog undo.binlog | mysql
               flashback --output binlog --since -15m --table shop.orders binlog.0000* > undo.binlog
               flashback --verify mysql://reader@db1 --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23 binlog.000012
+              flashback --verify mysql://reader@db1 --undone --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23 binlog.000012
               flashback --apply mysql://admin@db1 --dry-run --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23 binlog.000012
               flashback --schema mysql://reader@db1 --table shop.orders --where 'id=42' binlog.000012 > undo.sql
               flashback --not-in http://n1:8707,http://n2:8707 --schema mysql://root@old mysql://repl@old/binlog.000012 > undo.sql
@@ -43,8 +44,8 @@ struct Flashback: ParsableCommand {
 
             EXIT CODES
               0 success, 1 failure, 3 cannot be undone, 4 cannot be decided without --schema or --old-schema, 5 rows on the server \
-            are not as the changes left them, 64 wrong usage, 65 damaged input, 69 server not reachable, 75 no answer in time, 77 login or dump \
-            not permitted
+            are not as the changes left them or do not get their old values back, 64 wrong usage, 65 damaged input, 69 server not \
+            reachable, 75 no answer in time, 77 login or dump not permitted
             """,
         version: kingbusVersion
     )
@@ -69,6 +70,12 @@ struct Flashback: ParsableCommand {
     @Flag(
         help: "With --type delete: give the restored rows new AUTO_INCREMENT keys, if other rows have taken the old keys.")
     var noPrimaryKey = false
+
+    @Flag(help: "Write SQL that ends with an error at the first statement that finds no row. Its transaction is then rolled back.")
+    var stopOnMissingRow = false
+
+    @OptionGroup
+    var zone: WriterZoneOption
 
     @Flag(help: "Only print whether the changes can be undone.")
     var check = false
@@ -158,6 +165,12 @@ struct Flashback: ParsableCommand {
         guard oldSchema == nil || schema != nil || target.url != nil else {
             throw ValidationError("--old-schema is compared with the tables of today; add --schema")
         }
+        guard !stopOnMissingRow || output == .sql && target.url == nil else {
+            throw ValidationError("--stop-on-missing-row is only for sql output; --apply always stops there")
+        }
+        guard zone.writerTimeZone == nil || output == .sql else {
+            throw ValidationError("--writer-time-zone is not for binlog output; set time_zone in the session that applies it")
+        }
         if noPrimaryKey {
             guard output == .sql, target.url == nil else { throw ValidationError("--no-primary-key is only for sql output") }
             guard try filter.rows().changes == [.delete] else {
@@ -191,6 +204,8 @@ struct Flashback: ParsableCommand {
         undo.givesNewKeys = noPrimaryKey
         undo.hints = identity.hints
         undo.findsRows = target.url != nil
+        undo.stopsOnMissingRow = stopOnMissingRow
+        undo.writerZone = zone.writerTimeZone
         if let notice = filter.timeZoneNotice { logLine(.notice, notice) }
         undo.passwordFile = passwordFile
         undo.startPosition = filter.startPosition
@@ -200,7 +215,9 @@ struct Flashback: ParsableCommand {
         if target.rewind, let url = target.apply { return try rewind(undo, at: url) }
         do throws(ToolError) {
             let server = try target.url.map { url throws(ToolError) in
-                try Target(url, passwordFile: passwordFile, isLogged: !target.disableLogBin) { logLine(.warning, $0) }
+                try Target(url, passwordFile: passwordFile, isLogged: !target.disableLogBin, writerZone: zone.writerTimeZone) {
+                    logLine(.warning, $0)
+                }
             }
             if let server, target.apply != nil { undo.runs = try RunProgress.all(on: server) }
             undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
@@ -255,7 +272,7 @@ struct Flashback: ParsableCommand {
         let refusal: RewindRefusal?
         do throws(ToolError) {
             var rewind = try Rewind(undo, logLine: logLine) { (isLogged) throws(ToolError) in
-                try Target(url, passwordFile: passwordFile, isLogged: isLogged) { logLine(.warning, $0) }
+                try Target(url, passwordFile: passwordFile, isLogged: isLogged, writerZone: zone.writerTimeZone) { logLine(.warning, $0) }
             }
             refusal = try rewind.run(inputs)
         } catch { throw report(error) }
@@ -267,14 +284,15 @@ struct Flashback: ParsableCommand {
     /// Undoes changes on a server, or compares its rows.
     private func work(_ undo: Undo, _ plan: Plan, on server: Target) throws(ToolError) -> Verdict.Outcome {
         let obstacles: [String]
-        var needsNames = false
+        var isUndecided = false
         if target.apply != nil {
             obstacles = try undo.apply(plan, on: server, isDryRun: target.dryRun, logLine: logLine)
         } else {
-            (obstacles, needsNames) = try undo.verify(plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
+            (obstacles, isUndecided) = try undo.verify(
+                plan, on: server, isUndone: target.undone, report: { print($0.onOneLine) }, logLine: logLine)
         }
         for line in obstacles { logLine(.error, line) }
-        return obstacles.isEmpty ? .reversible : needsNames ? .undecidable : .irreversible
+        return obstacles.isEmpty ? .reversible : isUndecided ? .undecidable : .irreversible
     }
 
     private func logLine(_ verdict: Verdict) {

@@ -24,6 +24,10 @@ struct Undo {
     /// Whether deleted rows come back under new keys from the server. This is for SQL, and for DELETEs only: to undo a change before the
     /// DELETE, the old key is needed.
     var givesNewKeys = false
+    /// Whether SQL stops at a statement that finds no row.
+    var stopsOnMissingRow = false
+    /// The value of `--writer-time-zone`.
+    var writerZone: WriterZone?
     /// Whether rows are compared on a server. They are then found by the names of columns, also if ``output`` is a binlog.
     var comparesRows = false
     /// Whether the work is done on a server, and stops at a row that is missing there.
@@ -115,6 +119,11 @@ struct Undo {
         let undone = preflight.planner.undone
         if preflight.planner.hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
         verdict.sortBlockers(byFile: plan.inputs.map(\.path))
+        for table in findings.zonedTables.sorted() where writerZone == nil {
+            verdict.warn(
+                "a generated column, an index or a CHECK of \(table) depends on the time zone in which its rows were written, and the "
+                    + "binlog does not name it: the server's default is used; --writer-time-zone names another one")
+        }
         if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
         if verdict.transactionCount > 0 {
             for warning in Cascades.warnings(of: undone.emptied, keepsLaterRows: plan.keepsLaterRows, schema) { verdict.warn(warning) }
@@ -190,9 +199,10 @@ struct Undo {
         switch output {
         case .sql:
             let file = try SQLFile(file, notes: plan.notes)
-            try share(plan, meter) { [givesNewKeys] in
-                SQLOutput(file, $0, keepsLaterRows: keepsLaterRows, givesNewKeys: givesNewKeys)
-            }
+            let settings = SQLOutput.Settings(
+                keepsLaterRows: keepsLaterRows, givesNewKeys: givesNewKeys, stopsOnMissingRow: stopsOnMissingRow,
+                writerZone: writerZone ?? .serverDefault)
+            try share(plan, meter) { SQLOutput(file, $0, settings) }
             try file.finish()
         case .binlog:
             let file = BinlogFile(file)
@@ -222,6 +232,6 @@ struct Undo {
         WalkOptions(
             filter: rows, rewrite: rewrite, schema: schema, history: plan.history, shadows: plan.shadows, target: migrationTarget,
             maxMemory: maxMemory / 4 / threadCount,
-            temporaryFolder: temporaryFolder, blockBytes: blockBytes)
+            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil)
     }
 }

@@ -25,6 +25,7 @@ extension ConditionCompiler {
         case .enumeration where column.column.labels.isEmpty, .set where column.column.labels.isEmpty:
             guard value.text.map({ ExactNumber(Array($0.utf8)) != nil }) ?? true else { throw untoldLabels(value, column) }
             return try integer(value, column)
+        case .enumeration where column.masks(value), .set where column.masks(value): throw maskedLabels(value, column)
         case .enumeration:
             noteLabel(value, column)
             return .text(try text(value, column))
@@ -167,6 +168,12 @@ extension ConditionCompiler {
             at: value.place,
             "the binlog does not name the values of `\(column.name)` of \(tableName) (binlog_row_metadata was not FULL); add a --schema "
                 + "that does, or compare with their number")
+    }
+
+    func maskedLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
+        error(
+            at: value.place,
+            "the schema shows ? for characters such as emojis in the values of `\(column.name)` of \(tableName); write ? in their place")
     }
 
     // MARK: - Refusals

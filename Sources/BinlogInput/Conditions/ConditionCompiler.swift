@@ -19,6 +19,9 @@ struct ConditionCompiler {
         let kind: ColumnKind
         /// The name in the condition.
         let name: String
+
+        /// Whether the value has a character that the column's labels, which are from a schema, show as `?`.
+        func masks(_ value: ConditionValue) -> Bool { column.hasMaskedLabels && value.text?.isBeyondBMP == true }
     }
 
     init(_ condition: RowCondition, _ map: TableMapEvent, indices: [Int]) {
@@ -77,6 +80,7 @@ struct ConditionCompiler {
         case .float, .double, .bit, .year, .geometry, .vector, .null:
             throw error(at: value.place, "LIKE is for text, and `\(column.name)` of \(tableName) is not text")
         case .enumeration where column.column.labels.isEmpty, .set where column.column.labels.isEmpty: throw untoldLabels(value, column)
+        case .enumeration where column.masks(value), .set where column.masks(value): throw maskedLabels(value, column)
         default: isBinary = false
         }
         guard let text = value.text else { throw error(at: value.place, "LIKE needs a text") }

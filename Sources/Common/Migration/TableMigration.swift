@@ -118,6 +118,7 @@ package final class TableMigration {
                 from: ValueType(old), through: column.settledStages, to: column, differs: differs, isMariaDB: isMariaDB)
             mapped = migration.type.column
             mapped.name = old.name == nil ? nil : column.name
+            mapped.use = mapped.isTimestamp ? old.use : old.use.subtracting(.zoned)
             mapped.isNullable = !column.isMandatory && (old.isNullable || !column.stages.isEmpty)
             sources.append(.kept(origin, migration))
         } else {

@@ -70,7 +70,7 @@ extension ByteSink {
     }
 
     /// Appends a point in time; 0 is MySQL's zero date.
-    mutating func append(secondsSince1970 seconds: UInt64) {
+    package mutating func append(secondsSince1970 seconds: UInt64) {
         let dayNumber = seconds / 86400
         let second = seconds % 86400
         if seconds == 0 {

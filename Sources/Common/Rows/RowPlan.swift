@@ -47,10 +47,13 @@ public final class RowPlan: @unchecked Sendable {
         var labels: [LabelTable] = []
         // Everything that can throw comes before the first allocation, because only deinit frees the memory.
         let kinds = try table.columns.map { column throws(CodecError) in try ColumnKind(column) }
+        let dependsOnTimeZone = table.dependsOnTimeZone
         for (index, column) in table.columns.enumerated() {
             var plan = ColumnPlan(index: index, kind: kinds[index], charset: column.charset)
             if case .integer = kinds[index] { plan.isSignUnknown = column.isUnsigned == nil }
+            plan.isInSessionZone = dependsOnTimeZone && column.isTimestamp
             if !column.labels.isEmpty {
+                plan.hasMaskedLabels = column.hasMaskedLabels
                 labels.append(LabelTable(column.labels, charset: column.labelCharset ?? column.charset))
                 plan.labels = labels[labels.count - 1].pointer
             }
@@ -125,6 +128,10 @@ struct ColumnPlan {
     var isPlainJSON: Bool
     /// Whether it is unknown if an integer column is unsigned. Its values are then read as signed.
     var isSignUnknown = false
+    /// Whether SQL converts a TIMESTAMP to the time zone of its session, which may not be UTC: see ``ColumnUse/zoned``.
+    var isInSessionZone = false
+    /// See ``TableMapEvent/Column/hasMaskedLabels``.
+    var hasMaskedLabels = false
     var labels: UnsafePointer<LabelTable.Header>?
     /// The texts by which SQL names the values; see ``SQLLabels``. Nil if SQL uses their numbers.
     var sqlLabels: UnsafePointer<LabelTable.Header>?
@@ -153,6 +160,12 @@ struct LabelTable {
 
         /// Whether each bit of a SET has a label.
         func holds(set bits: UInt64) -> Bool { count >= 64 - bits.leadingZeroBitCount }
+
+        /// Whether label `number`, from 1, has a `?`.
+        func isMasked(_ number: UInt64) -> Bool { label(number)?.contains(UInt8(ascii: "?")) ?? false }
+
+        /// Whether the label of a bit of a SET has a `?`.
+        func isMasked(set bits: UInt64) -> Bool { (0..<64).contains { bits >> $0 & 1 == 1 && isMasked($0 + 1) } }
 
         /// Label `number`, from 1; nil if there is none.
         func label(_ number: UInt64) -> UnsafeRawBufferPointer? {

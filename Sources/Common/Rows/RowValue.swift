@@ -86,6 +86,16 @@ public struct RowValue: BitwiseCopyable, ~Escapable {
         }
     }
 
+    /// The whole seconds of a TIMESTAMP; 0 for the zero date, nil for NULL and other kinds.
+    package var secondsSince1970: UInt64? {
+        if isNull { return nil }
+        switch column.pointee.kind {
+        case .timestamp, .mariaTimestamp: return bigEndian(UnsafeRawBufferPointer(rebasing: raw[..<4]))
+        case .oldTimestamp: return littleEndian(raw)
+        default: return nil
+        }
+    }
+
     /// Calls `body` with the whole binary JSON of a JSON value. For a partial value, this is the before image's JSON with the changes applied.
     ///
     /// - Throws: `invalid` if the bytes are not JSON; `unsupported` for a partial value without a before image.

@@ -13,14 +13,15 @@ struct SQLLabels {
     /// - Parameter today: The column's definition where the SQL runs, if it is known to be different there.
     init?(_ column: TableMapEvent.Column, today: ColumnSchema?) {
         let labels = column.labelTexts
-        let others = today.flatMap { $0.labels.isEmpty || $0.labels == labels ? nil : $0.labels }
+        let others = today.flatMap { $0.labels.isEmpty || $0.labels.shows(labels) ? nil : $0.labels }
         let known = column.labelCharset ?? column.charset
         guard !labels.isEmpty, known != .unknown || others != nil else { return nil }
         let isInUTF8 = known == .unknown || known.isDeprecated
         let charset = isInUTF8 ? .utf8mb4 : known
         let bytes = isInUTF8 ? labels.map { Array($0.utf8) } : column.labels
         self.charset = charset
-        let isDistinct = Self.areDistinct(column.decodedLabels)
+        let isMasked = column.hasMaskedLabels
+        let isDistinct = zip(Self.areDistinct(column.decodedLabels), labels).map { $0 && !(isMasked && $1.contains("?")) }
         if column.type == .set {
             guard others != nil || !isDistinct.contains(false) else { return nil }
             texts = bytes

@@ -76,6 +76,7 @@ public struct TableMapEvent: Hashable, Sendable {
         public var address: AddressKind?
         /// The SQL expression that an INSERT gives to the column if a row does not have it; nil for its default. See ``TableMigration``.
         package var insertedExpression: String?
+        package var use = ColumnUse()
 
         /// The charset of the collation; ``Charset/unknown`` if that is not known.
         public var charset: Charset { collation.map { Charset(collation: $0) } ?? .unknown }
@@ -113,6 +114,7 @@ public struct TableMapEvent: Hashable, Sendable {
             let field = try reader.uint8()
             try decodeOptional(field, ByteReader(try reader.lengthEncodedBytes()), isMariaDB: isMariaDB)
         }
+        if isMariaDB { markHashColumns() }
     }
 }
 

@@ -97,6 +97,7 @@ public struct ValueWriter: ~Copyable {
             let year = UInt64(bytes[0])
             sink.append(decimal: year == 0 ? 0 : 1900 + year, width: year == 0 && format == .json ? 1 : 4)
         case .date, .time, .dateTime, .timestamp, .oldTime, .oldDateTime, .oldTimestamp, .mariaTime, .mariaDateTime, .mariaTimestamp:
+            if column.pointee.isInSessionZone, format == .sql { return Self.write(inSessionZone: bytes, kind, &sink) }
             let quote = format == .json ? UInt8(ascii: "\"") : UInt8(ascii: "'")
             sink.append(quote)
             Self.write(temporal: bytes, kind, &sink)
@@ -107,8 +108,12 @@ public struct ValueWriter: ~Copyable {
         case .address(_, let kind): Self.write(address: bytes, kind, format, &sink)
         case .compressed(_, let isText): write(compressed: bytes, isText ? column.pointee.charset : .binary, format, &sink)
         case .enumeration where format == .sql: Self.write(sqlLabel: littleEndian(bytes), column.pointee.sqlLabels, &sink)
+        case .enumeration where column.pointee.hasMaskedLabels && column.pointee.labels?.pointee.isMasked(littleEndian(bytes)) == true:
+            sink.append(decimal: littleEndian(bytes))
         case .enumeration: write(label: littleEndian(bytes), column.pointee.labels, format, &sink)
         case .set where format == .sql: Self.write(sqlSet: littleEndian(bytes), column.pointee.sqlLabels, &sink)
+        case .set where column.pointee.hasMaskedLabels && column.pointee.labels?.pointee.isMasked(set: littleEndian(bytes)) == true:
+            sink.append(decimal: littleEndian(bytes))
         case .set: write(set: littleEndian(bytes), column.pointee.labels, format, &sink)
         case .json, .null: sink.append(format == .json ? "null" : "NULL")
         }
@@ -130,11 +135,23 @@ public struct ValueWriter: ~Copyable {
             if writesInt64AsString { sink.append(UInt8(ascii: "\"")) }
             sink.append(decimal: bits)
             if writesInt64AsString { sink.append(UInt8(ascii: "\"")) }
+        } else if format == .sql, bits >> Double.significandBitCount > 1 {
+            // MySQL 5.7 compares a column with `b'…'` as signed numbers, which a DOUBLE may round.
+            sink.append(decimal: bits)
         } else {
             sink.append("b'")
             sink.append(bits: bits, count: count)
             sink.append(UInt8(ascii: "'"))
         }
+    }
+
+    /// Writes a TIMESTAMP as an expression that gives its local time in the session.
+    private static func write(inSessionZone bytes: UnsafeRawBufferPointer, _ kind: ColumnKind, _ sink: inout ByteSink) {
+        // CONVERT_TZ makes NULL of the zero date.
+        let isZero = bytes.prefix(4).allSatisfy { $0 == 0 }
+        sink.append(isZero ? "'" : "CONVERT_TZ('")
+        write(temporal: bytes, kind, &sink)
+        sink.append(isZero ? "'" : "','+00:00',@@time_zone)")
     }
 
     static func write(temporal bytes: UnsafeRawBufferPointer, _ kind: ColumnKind, _ sink: inout ByteSink) {

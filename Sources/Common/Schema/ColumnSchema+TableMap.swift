@@ -76,7 +76,7 @@ extension ColumnSchema {
     func contradicts(_ column: TableMapEvent.Column) -> Bool {
         guard fits(column) else { return true }
         if column.type.hasSign, column.type != .year, let isUnsigned = column.isUnsigned, isUnsigned != self.isUnsigned { return true }
-        if !column.labels.isEmpty, !labels.isEmpty, column.labelTexts != labels { return true }
+        if !column.labels.isEmpty, !labels.isEmpty, !labels.shows(column.labelTexts) { return true }
         guard column.charset != .unknown, column.type != .geometry else { return false }
         if holdsBytes { return column.charset != .binary }
         guard holdsText, let charset, let bytes = charset.characterBytes else { return false }

@@ -9,7 +9,11 @@ extension TableSchema {
     ///   what a statement does to the tables.
     public static func tables(parsing text: [UInt8]) throws(CodecError) -> [TableSchema] {
         var parser = SchemaParser(text)
-        do { return try parser.tables() } catch {
+        do {
+            var tables = try parser.tables()
+            try addMentions(in: text, to: &tables)
+            return tables
+        } catch {
             throw CodecError(.invalid, at: parser.reader.token.start, error.message)
         }
     }

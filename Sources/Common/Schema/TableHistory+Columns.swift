@@ -30,7 +30,11 @@ extension TableHistory {
             if case .failure = forward { past = past.map { $0.recalling(earlier) } }
             backward = past
         }
-        let layout = try Self.agreed(forward, backward)
+        var layout = try Self.agreed(forward, backward)
+        // No statement names the hashes of MariaDB's long unique keys.
+        let extra = map.columns.dropFirst(layout.columns.count)
+        let hashes = extra.allSatisfy { $0.use.contains(.hash) } ? extra.compactMap(\.name) : schema(of: name)?.hashColumnNames ?? []
+        if hashes.count == extra.count { layout.columns += hashes.map { TableLayout.Column(TableSchema.hidden($0)) } }
         do throws(TableLayout.Misfit) { return try layout.fitted(to: map) } catch { throw TableLineage.Gap(error.reason) }
     }
 

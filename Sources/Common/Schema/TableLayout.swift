@@ -23,9 +23,9 @@ struct TableLayout: Hashable, Sendable {
         /// The statement that added it to an existing table, and the value that it has in rows for which an INSERT gives none.
         var addition: Addition?
 
-        /// Whether it is the hidden column of a functional index. Such columns come after all others. Servers before MySQL 9 write them to the
+        /// Whether it is the hidden column of a functional index or a long unique key. These come last. Servers before MySQL 9 write them to the
         /// binlog, but do not show them anywhere else.
-        var isHidden: Bool { name.hasPrefix("!hidden!") }
+        var isHidden: Bool { name.hasPrefix("!hidden!") || name.hasPrefix(TableMapEvent.hashColumnPrefix) }
 
         init(name: String, definition: ColumnSchema?) {
             self.name = name
@@ -399,6 +399,7 @@ extension TableLayout.Column {
         var same = otherKnown
         same.charset = same.charset ?? known.charset
         same.name = known.name
+        if same.labels.shows(known.labels) { same.labels = known.labels }
         isDisputed = same != known
         definition = isDisputed ? nil : known
     }

@@ -20,6 +20,7 @@ public struct TableSchema: Hashable, Sendable {
     public var isVersioned = false
     /// The ALTERs that a schema file has for the table, from the first to the last.
     var revisions: [Revision] = []
+    package var mentions = ColumnMentions()
 
     private static let periodColumns = ["row_start", "row_end"].map { name in
         var column = ColumnSchema(name: name, type: "timestamp")
@@ -74,13 +75,18 @@ public struct TableSchema: Hashable, Sendable {
     ///
     /// - Throws: ``Mismatch`` if the columns are not those of the event. The event is not changed then.
     public func apply(to map: inout TableMapEvent) throws(Mismatch) {
-        guard let fitting = columns(count: map.columns.count) else {
+        guard let fitting = columns(for: map.columns.map(\.name)) else {
             throw .columnCount(binlog: map.columns.count, schema: columns.count)
         }
         for (index, column) in fitting.enumerated() where !column.fits(map.columns[index]) {
             throw .type(column: column.name, position: index + 1, schema: column.typeText)
         }
-        for (index, column) in fitting.enumerated() { column.apply(to: &map.columns[index]) }
+        for (index, column) in fitting.enumerated() {
+            column.apply(to: &map.columns[index])
+            // A column of the user can have the name of a hash column.
+            guard column.name.hasPrefix(TableMapEvent.hashColumnPrefix) else { continue }
+            if columns.contains(column) { map.columns[index].use.remove(.hash) } else { map.columns[index].use.insert(.hash) }
+        }
         applyKey(to: &map)
     }
 
@@ -95,13 +101,13 @@ public struct TableSchema: Hashable, Sendable {
 
     /// Whether these are the names of the columns. Letter case does not matter, as in MySQL.
     public func hasColumns(named names: [String?]) -> Bool {
-        columns(count: names.count)?.map { $0.name.lowercased() } == names.map { $0?.lowercased() }
+        columns(for: names)?.map { $0.name.lowercased() } == names.map { $0?.lowercased() }
     }
 
     /// Whether the table agrees with everything that an event contains about it.
     func describes(_ map: TableMapEvent) -> Bool {
         var visible = map.columns.filter { $0.name?.hasPrefix("!hidden!") != true }
-        var found = columns(count: visible.count) ?? withPeriodColumns.columns(count: visible.count)
+        var found = columns(for: visible.map(\.name)) ?? withPeriodColumns.columns(for: visible.map(\.name))
         if found == nil, visible.count > columns.count, visible.allSatisfy({ $0.name == nil }) {
             // MySQL appends a hidden column for each expression in an index. An event without names does not show which columns these are.
             visible.removeLast(visible.count - columns.count)
@@ -115,9 +121,37 @@ public struct TableSchema: Hashable, Sendable {
         }
     }
 
-    /// The columns if there are `count` of them, with or without the virtual ones; else nil. A server may leave out virtual columns in the
-    /// binlog.
-    private func columns(count: Int) -> [ColumnSchema]? {
-        [columns, columns.filter { !$0.isVirtual }].first { $0.count == count }
+    /// The columns that an event with these names has; nil if their number is wrong.
+    ///
+    /// A server may leave out virtual columns in the binlog. And the binlog may have columns that the server does not show: MariaDB's hashes
+    /// of long unique keys, and MySQL's generated primary key.
+    private func columns(for names: [String?]) -> [ColumnSchema]? {
+        guard names.count > columns.count else { return [columns, columns.filter { !$0.isVirtual }].first { $0.count == names.count } }
+        if names.count == columns.count + 1, names.first == Self.generatedKey.name, primaryKey.isEmpty {
+            return [Self.generatedKey] + columns
+        }
+        let extra = names[columns.count...]
+        if extra.allSatisfy({ $0?.hasPrefix(TableMapEvent.hashColumnPrefix) == true }) {
+            return columns + extra.map { Self.hidden($0 ?? "") }
+        }
+        guard extra.count == mentions.hashKeyCount, extra.allSatisfy({ $0 == nil }) else { return nil }
+        return columns + hashColumnNames.map { Self.hidden($0) }
+    }
+
+    /// The names that MariaDB gives to its hash columns.
+    var hashColumnNames: [String] {
+        let names = (1...).lazy.map { TableMapEvent.hashColumnPrefix + String($0) }.filter { name in !columns.contains { $0.name == name } }
+        return Array(names.prefix(mentions.hashKeyCount))
+    }
+
+    private static let generatedKey = hidden("my_row_id", isGenerated: false)
+
+    /// A column that a server adds by itself.
+    static func hidden(_ name: String, isGenerated: Bool = true) -> ColumnSchema {
+        var column = ColumnSchema(name: name, type: "bigint")
+        column.isUnsigned = true
+        column.isGenerated = isGenerated
+        column.isVisible = false
+        return column
     }
 }

@@ -20,6 +20,8 @@ struct PrintOptions: Sendable {
     var schemaName: String?
     /// The character set of statements if the binlog does not name it.
     var statementCharset = Charset.unknown
+    /// The value of `--writer-time-zone`.
+    var writerZone: WriterZone?
     /// Whether JSON shows 64-bit integers as strings.
     var writesInt64AsString = false
     /// Reports tables whose columns have no names or an unknown sign.

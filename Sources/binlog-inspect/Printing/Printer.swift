@@ -43,6 +43,7 @@ struct Printer: ~Copyable {
     var sessionState = ByteSink(capacity: 1 << 10)
     /// The current settings of the session for keys and backslashes.
     var checks = SessionChecks()
+    var zone: SessionZone
     private(set) var isMariaDB = false
     /// Whether the server logs the changes that foreign keys make.
     private(set) var writesCascades = false
@@ -66,6 +67,7 @@ struct Printer: ~Copyable {
         selectsKinds = !options.rows.changes.isEmpty
         hasConditions = !options.rows.conditions.isEmpty
         renames = !options.rewrite.isEmpty
+        zone = SessionZone(writers: options.writerZone ?? .serverDefault)
         writer = ValueWriter(writesInt64AsString: options.writesInt64AsString)
         summary.intervals = IntervalSummary(seconds: options.interval)
         clientText.showsWhole = options.showsWholeStatements
@@ -369,8 +371,11 @@ struct Printer: ~Copyable {
     private mutating func takeTableMap(_ event: RawSpan, at offset: UInt64, _ checksum: ChecksumAlgorithm) throws(CodecError) {
         if let known = try decoder?.knownTable(event, checksum: checksum), tables.find(known) != nil { return }
         let table = try decoder?.addTable(event, checksum: checksum) { map in
-            guard let schema = options.schema, options.rows.wants(database: map.database, table: map.table) else { return }
-            schema.complete(&map, at: file.place.order(at: offset))
+            guard options.schema != nil || options.writerZone != nil, options.rows.wants(database: map.database, table: map.table) else {
+                return
+            }
+            options.schema?.complete(&map, at: file.place.order(at: offset))
+            if options.format == .sql, options.schema?.markUses(in: &map) != true, options.writerZone != nil { map.markAllTimestamps() }
         }
         guard let table else { return }
         let rows = options.rows.take(table)

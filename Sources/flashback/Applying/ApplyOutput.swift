@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 import MySQLClient
 import ToolArguments
@@ -5,6 +6,7 @@ import ToolArguments
 /// Undoes changes on a server while they are read, each transaction in a transaction of its own.
 ///
 /// Each statement must find exactly one row, with the values in the binlog. Otherwise its transaction is rolled back, and the work ends.
+/// The same happens if a row is not as its old image says before the transaction is committed (``RowProof``).
 /// Statements are sent in batches, so that they do not wait for each other's answers.
 struct ApplyOutput: ReversedOutput, ~Copyable {
     /// Memory that is kept for the next batch, or the next statement.
@@ -41,6 +43,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private let rows = BackwardRows()
     /// Nil if no statement would fire a trigger.
     private let rowEvents: RowEventStatement?
+    private let proof: RowProof
+    private let clockChanges: ClockChanges
     private var batch = StatementBatch()
     private var sent: [Sent] = []
     /// The keys of the rows in the batch, for messages.
@@ -50,9 +54,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     fileprivate struct Sent {
         enum Kind {
             case setting, counting, row
-            /// The three statements for a row whose SQL would fire a trigger: a query for the row as the change left it, a BINLOG statement,
-            /// and a query for the row as it was before.
-            case changedRow, rowEvent, restoredRow
+            /// The statements for a row whose SQL would fire a trigger: a query for the row as the change left it, and a BINLOG statement.
+            case changedRow, rowEvent
         }
 
         var kind: Kind
@@ -72,6 +75,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         self.survey = survey
         self.progress = progress
         self.undoneBefore = undoneBefore
+        proof = RowProof(target)
+        clockChanges = ClockChanges(target)
         rowEvents = tables.triggered.isEmpty ? nil : RowEventStatement()
     }
 
@@ -99,7 +104,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     mutating func endStatement() {}
 
     mutating func endTransaction() {
-        if isOpen, progress != nil { flush(andThen: "COMMIT") }
+        if isOpen, progress != nil { flush(proves: true, andThen: "COMMIT") }
         isInTransaction = false
         isOpen = isOpen && progress == nil
         guard failure == nil, number > 0 else { return }
@@ -110,7 +115,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
 
     mutating func finish() throws(ToolError) {
         endTransaction()
-        if isOpen { flush(andThen: isInXA ? nil : "ROLLBACK") }
+        if isOpen { flush(proves: true, andThen: isInXA ? nil : "ROLLBACK") }
         TerminalLine.clear()
         try makeRoom()
     }
@@ -134,6 +139,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         if !isInTransaction { beginTransaction() }
         let isSkipped = number <= undoneBefore
         let table = known.table(plan)
+        if !isSkipped { prepare(for: table, plan.event) }
         if !isSkipped, let rowEvents, firesTrigger(table, plan.event.action) {
             // A row event sets this variable of the session.
             checksForeignKeys = nil
@@ -143,14 +149,13 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 let start = rowTexts.count
                 table.describe(row, &writer, into: &rowTexts)
                 var one = Sent(kind: .changedRow, table: table, place: place, rowText: start..<rowTexts.count)
-                if plan.event.hasAfter { find(row, table, before: false, one) }
+                setZone(for: row, table)
+                if plan.event.hasAfter { find(row, table, one) }
                 one.kind = .rowEvent
                 try rowEvents.append(row: row.event.rows, of: event, header, plan, into: &statement)
                 appendStatement(one)
-                // With replica_skip_errors, a BINLOG statement can succeed without any change.
-                one.kind = .restoredRow
-                if plan.event.hasBefore { find(row, table, before: true, one) }
-                if batch.isFull { flush() }
+                // With replica_skip_errors, a BINLOG statement can succeed without any change. The proof notices that.
+                expect(row, table)
             }
         }
         if !isSkipped { setForeignKeyChecks(foreignKeys.areMade(for: plan.event)) }
@@ -164,13 +169,10 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         tables.triggered[TableName(database: table.map.database, table: table.map.table)]?.contains(action.undoingStatement) ?? false
     }
 
-    /// Appends a query for a row with all the values that it had before the change, or after it.
-    private mutating func find(_ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool, _ one: Sent) {
+    /// Appends a query for a row with all the values that the change left.
+    private mutating func find(_ row: borrowing RowReader, _ table: UndoTable, _ one: Sent) {
         statement.append(utf8: "SELECT 1 FROM \(TableName(database: table.map.database, table: table.map.table).quoted) WHERE ")
-        SQLOutput.writeCondition(
-            on: table.conditionColumns, table.conditionLabels, isFirst: true, before: isBefore, row, table, &writer, into: &statement)
-        SQLOutput.writeCondition(
-            on: table.comparedColumns, table.comparedLabels, isFirst: false, before: isBefore, row, table, &writer, into: &statement)
+        SQLOutput.writeCondition(row, table, &writer, into: &statement)
         statement.append(" LIMIT 1 FOR UPDATE")
         appendStatement(one)
     }
@@ -185,11 +187,17 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     }
 
     private mutating func undo(_ row: borrowing RowReader, _ table: UndoTable) {
+        guard SQLOutput.needsStatement(row, table) else {
+            // If a session in another time zone has written the same values again, only generated columns have changed.
+            if table.zoned != nil { expect(row, table) }
+            return
+        }
+        // A foreign key that the user may not see can take a changed key to the rows of other tables.
+        if checksForeignKeys == true, proof.hasOtherTables, table.changesKey(of: row) { flush(proves: true) }
+        setZone(for: row, table)
         writer.deprecatedCharsetCount = 0
         SQLOutput.write(row, table, &writer, into: &statement)
         let charsetWarnings = target.warnsOfCharsets ? writer.deprecatedCharsetCount : 0
-        // If nothing was changed, no statement is needed.
-        guard statement.count > Self.endBytes else { return }
         let start = rowTexts.count
         table.describe(row, &writer, into: &rowTexts)
         let one = Sent(
@@ -197,7 +205,27 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
             warnings: table.expectedWarnings(of: row) + charsetWarnings)
         statement.truncate(to: statement.count - Self.endBytes)
         appendStatement(one)
-        if batch.isFull { flush() }
+        expect(row, table)
+    }
+
+    private mutating func prepare(for table: UndoTable, _ event: RowsEvent) {
+        while failure == nil, !proof.accepts(table, event) { flush(proves: true) }
+    }
+
+    /// Adds a row whose change is undone to the proof. Only the last state of a row is proved, because the others may not last until then.
+    private mutating func expect(_ row: borrowing RowReader, _ table: UndoTable) {
+        if row.event.hasAfter { proof.withdraw(row, table) }
+        if row.event.hasBefore { proof.expect(row, table, at: place) }
+        if proof.isFull || batch.isFull { flush(proves: proof.isFull) }
+    }
+
+    private mutating func setZone(for row: borrowing RowReader, _ table: UndoTable) {
+        if let zoned = table.zoned {
+            let isNeeded = target.zone.appendSetting(for: row, zoned, into: &statement, isNearChange: clockChanges.isNear)
+            if isNeeded { appendStatement(Sent(kind: .setting)) }
+        } else if let setting = target.zone.setting(isWriters: false) {
+            append(setting, Sent(kind: .setting))
+        }
     }
 
     private mutating func setForeignKeyChecks(_ isOn: Bool) {
@@ -215,19 +243,27 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
 
     /// Sends the batch, and checks each answer.
     ///
-    /// - Parameter end: A statement that is executed if all answers are correct.
-    private mutating func flush(andThen end: String? = nil) {
+    /// - Parameters:
+    ///   - proves: Whether the rows that were restored up to now are read and compared. This needs no further round trip.
+    ///   - end: A statement that is executed if all answers are correct.
+    private mutating func flush(proves: Bool, andThen end: String? = nil) {
         guard failure == nil else { return }
         var bad: (index: Int, answer: MySQLConnection.Answer)?
         do throws(ToolError) {
+            let queries = proves ? proof.ask(in: &batch) : []
             if !batch.isEmpty {
-                let sent = sent
+                let (sent, proof) = (sent, proof)
                 try target.run(batch) { index, answer in
-                    if bad == nil, !answer.isExpected(to: sent[index]) { bad = (index, answer) }
+                    guard bad == nil else { return }
+                    if index >= sent.count, case .rows(let rows) = answer { return proof.take(rows, to: queries[index - sent.count]) }
+                    if !answer.isExpected(to: index < sent.count ? sent[index] : Sent(kind: .setting)) { bad = (index, answer) }
                 }
             }
             if let bad {
-                fail(sent[bad.index], explain(bad.answer, sent[bad.index]))
+                let one = bad.index < sent.count ? sent[bad.index] : Sent(kind: .setting)
+                fail(one, explain(bad.answer, one))
+            } else if proves, !proof.isEmpty, let difference = try proof.finish(maxCount: 1).first {
+                fail(Sent(kind: .row, place: difference.place), explain(difference))
             } else if let end {
                 try target.query(end)
             }
@@ -270,13 +306,21 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         return error
     }
 
+    static let zoneAdvice = "; if its writer had another time zone, name it with --writer-time-zone"
+
+    private func explain(_ difference: RowProof.Difference) -> ToolError {
+        let advice = difference.isOfTimeZone ? Self.zoneAdvice : "; binlog output does not write values as text"
+        return ToolError(.conflict, file: "", "the undoing gives a wrong result: \(difference.text)\(advice)")
+    }
+
     private func explain(_ answer: MySQLConnection.Answer, _ one: Sent) -> ToolError {
         let table = one.table.map { TableName(database: $0.map.database, table: $0.map.table).quoted } ?? ""
         let row = String(
             decoding: UnsafeRawBufferPointer(rebasing: rowTexts.unsafeBytes[one.rowText]), as: UTF8.self)
         switch answer {
         case .refused(let packet) where [.row, .rowEvent].contains(one.kind) && packet.isConstraintViolation:
-            return ToolError(.conflict, file: "", "\(table): the row \(row) cannot be restored: \(packet.message)")
+            let advice = one.table?.zoned == nil ? "" : Self.zoneAdvice
+            return ToolError(.conflict, file: "", "\(table): the row \(row) cannot be restored: \(packet.message)\(advice)")
         case .refused(let packet): return target.error(packet)
         case .ok where one.kind == .counting:
             return ToolError(
@@ -287,8 +331,6 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 .failure, file: target.connection.endpoint,
                 "\(table): the row \(row) was stored with warnings, and may have other values than before",
                 hint: "check whether its columns still have the same length and character set")
-        case .rows where one.kind == .restoredRow:
-            return ToolError(.conflict, file: "", "\(table): the row \(row) did not get its old values back")
         case .ok, .rows:
             return ToolError(.conflict, file: "", "\(table): there is no row with the values that the change left: \(row)")
         }
@@ -302,7 +344,7 @@ extension MySQLConnection.Answer {
         case (.ok, .setting), (.ok, .rowEvent): true
         case (.ok(let packet), .counting): packet.affectedRows == 1
         case (.ok(let packet), .row): packet.affectedRows == 1 && Int(packet.warnings) == sent.warnings
-        case (.rows(let found), .changedRow), (.rows(let found), .restoredRow): found.rows.count == 1
+        case (.rows(let found), .changedRow): found.rows.count == 1
         default: false
         }
     }

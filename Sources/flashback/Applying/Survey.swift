@@ -79,7 +79,7 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
             if !UndoTable.knowsNames(of: map) { survey.namelessTables.insert(TableName(database: map.database, table: map.table)) }
             // The server has the table as it is today, so its present names are needed.
             let (name, columns) = map.namesToday
-            survey.tables[name, default: []].formUnion(columns.filter { !UndoTable.isHidden($0) })
+            survey.tables[name, default: []].formUnion(columns)
             survey.statements[name, default: []].insert(plan.event.action.undoingStatement)
         }
         beginPart(.rows)

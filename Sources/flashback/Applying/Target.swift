@@ -15,6 +15,9 @@ final class Target {
     /// Whether the server warns of each literal that ``ValueWriter/deprecatedCharsetCount`` counts: newer versions of MySQL do.
     private(set) var warnsOfCharsets = false
 
+    /// The time zone of the session. Statements of a batch change it.
+    var zone = SessionZone(writers: .utc)
+
     /// The error with which the server has refused the last statement of ``query(_:)``, or a later one of a batch; nil if there is none.
     private(set) var lastRefusal: ErrorCode?
 
@@ -22,15 +25,18 @@ final class Target {
     private static let answerTimeoutMilliseconds: UInt64 = 24 * 60 * 60 * 1000
     /// The highest `wait_timeout` that MySQL and MariaDB accept.
     private static let maxWaitSeconds = 31_536_000
-    /// Enough for the schema of a server with very many tables.
-    private static let maxResultBytes = 256 << 20
+    /// Enough for the largest row that a statement can write, and the rows that are read with it.
+    private static let maxResultBytes = (1 << 30) + (256 << 20)
     /// The command's byte, and the header of the packet.
     private static let statementOverheadBytes = 64
 
     /// Connects, and sets the session variables that the statements need.
     ///
-    /// - Parameter isLogged: whether changes are written to the server's binary log.
-    init(_ text: String, passwordFile: String?, isLogged: Bool = true, logLine: (String) -> Void) throws(ToolError) {
+    /// - Parameters:
+    ///   - isLogged: whether changes are written to the server's binary log.
+    ///   - writerZone: nil for the zone with which the server's sessions begin.
+    init(_ text: String, passwordFile: String?, isLogged: Bool = true, writerZone: WriterZone?, logLine: (String) -> Void) throws(ToolError)
+    {
         progressDatabase = isLogged ? RunProgress.database : RunProgress.localDatabase
         do throws(ClientError) {
             let url: MySQLURL
@@ -45,11 +51,10 @@ final class Target {
             connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
             name = credentials.url.withoutPassword
         } catch { throw ToolError(error) }
+        zone = SessionZone(writers: try checked(writerZone))
         try setSession()
-        // The server's defaults could cut the schema short, hide columns of it, or refuse to read it.
-        try query(
-            "SET @@SESSION.sql_select_limit=\(UInt64.max), @@SESSION.sql_big_selects=1 /*!50708 , @@SESSION.max_execution_time=0 */ "
-                + "/*!80030 , @@SESSION.show_gipk_in_create_table_and_information_schema=1 */")
+        // The server's defaults could cut the schema short, or refuse to read it.
+        try query("SET @@SESSION.sql_select_limit=\(UInt64.max), @@SESSION.sql_big_selects=1 /*!50708 , @@SESSION.max_execution_time=0 */")
         if !isLogged { try query("SET @@SESSION.sql_log_bin=0") }
         // If a statement fails and thereby ends the transaction, later statements of the batch must not be committed one by one.
         try query("SET @@SESSION.autocommit=0")
@@ -63,7 +68,24 @@ final class Target {
         }
     }
 
+    /// The zone if the server knows it, or the server's default.
+    private func checked(_ writerZone: WriterZone?) throws(ToolError) -> WriterZone {
+        if let writerZone {
+            do { try query(writerZone.setting) } catch {
+                guard lastRefusal != nil else { throw error }
+                throw ToolError(
+                    .usage, file: "--writer-time-zone", error.reason, hint: "name a zone that the server knows, or an offset: +08:00")
+            }
+            return writerZone
+        }
+        let names = try query("SELECT @@GLOBAL.time_zone, @@GLOBAL.system_time_zone")
+        let name = names.text(row: 0, column: 0) ?? ""
+        if (name == "SYSTEM" ? names.text(row: 0, column: 1) : name) == "UTC" { return .utc }
+        return WriterZone(name: name) ?? .serverDefault
+    }
+
     private func setSession() throws(ToolError) {
+        zone.reset()
         for statement in UndoScript.session { try query(statement) }
     }
 

@@ -5,7 +5,8 @@ import Common
 struct TargetOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Undo the changes on this server, mysql://user@host:port, one transaction at a time. If this is interrupted, the same command "
+            "Undo the changes on this server, mysql://user@host:port, one transaction at a time. Each is committed only if its rows have "
+                + "their old values again. If this is interrupted, the same command "
                 + "continues it. The server keeps the progress in its database kingbus_flashback, which can be dropped when everything is "
                 + "undone.",
             valueName: "URL"))
@@ -15,6 +16,9 @@ struct TargetOptions: ParsableArguments {
         help: ArgumentHelp(
             "Compare the rows on this server with their values after the last change, and print those that differ.", valueName: "URL"))
     var verify: String?
+
+    @Flag(help: "With --verify: compare the rows with their values before the first change, to check an undoing by SQL or a binlog.")
+    var undone = false
 
     @Flag(help: "With --apply: undo everything in one transaction, and roll it back.")
     var dryRun = false
@@ -36,6 +40,7 @@ struct TargetOptions: ParsableArguments {
 
     func validate() throws {
         guard !dryRun || apply != nil else { throw ValidationError("--dry-run is only for --apply") }
+        guard !undone || verify != nil else { throw ValidationError("--undone is only for --verify") }
         guard !disableLogBin || apply != nil else { throw ValidationError("--disable-log-bin is only for --apply") }
         guard !rewind || disableLogBin && !dryRun else { throw ValidationError("--rewind needs --disable-log-bin, and has no --dry-run") }
         guard apply == nil || verify == nil else { throw ValidationError("--apply and --verify cannot be combined") }

@@ -22,6 +22,15 @@ extension UndoTable {
         if conditionColumns.count > Self.maxColumns { sink.append(", …") }
     }
 
+    /// Whether a change is an update of the primary key, or of a row without one.
+    func changesKey(of row: borrowing RowReader) -> Bool {
+        guard row.event.hasBefore, row.event.hasAfter else { return false }
+        for column in conditionColumns where afterIndices[column] >= 0 && beforeIndices[column] >= 0 {
+            if !row.after(afterIndices[column]).isSame(as: row.before(beforeIndices[column])) { return true }
+        }
+        return false
+    }
+
     /// How many warnings a server gives for the statement that undoes a row's change, although it stores exactly the old values: one for
     /// each ENUM that is set to 0, which stands for an invalid value, and one for each FLOAT at the end of its range.
     func expectedWarnings(of row: borrowing RowReader) -> Int {

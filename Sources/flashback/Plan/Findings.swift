@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// The obstacles and warnings that only the rows of events show. Each ``WorkUnit`` has its own findings, which are collected from its last
@@ -9,6 +10,8 @@ final class Findings: @unchecked Sendable {
     var place: EventPlace?
     /// Tables with rows that are kept because `--where` does not select them.
     var keptTables: Set<String> = []
+    /// Tables that SQL changes in the ``WriterZone``.
+    var zonedTables: Set<String> = []
 
     private var blockers: [Verdict.Blocker] = []
     /// Blockers that are only counted.
@@ -58,6 +61,7 @@ final class Findings: @unchecked Sendable {
         stretchEnds.append((blockers.count, untoldCount))
         place = next.place ?? place
         keptTables.formUnion(next.keptTables)
+        zonedTables.formUnion(next.zonedTables)
         for warning in next.warnings { warn(warning) }
         transactionCount += next.transactionCount
         eventCount += next.eventCount

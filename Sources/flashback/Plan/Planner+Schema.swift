@@ -84,6 +84,11 @@ extension Planner {
             "It is not known whether columns are generated: MySQL refuses values for them (error 3105).",
             "It is not known whether columns with ON UPDATE CURRENT_TIMESTAMP were added later: undoing an UPDATE changes them.",
         ]
+        if options.writerZone == nil {
+            notes.append(
+                "It is not known whether indexes or columns are computed from a TIMESTAMP: that happens in UTC, without --writer-time-zone."
+            )
+        }
         if !undone.labelled.isEmpty {
             notes.append(
                 "It is not known whether the ENUM and SET columns of \(Self.shown(undone.labelled)) still have all their former values: a "

@@ -26,7 +26,8 @@ final class RowExamination {
         let keys = schema?.foreignKeys(to: map, at: order).keys ?? []
         cascades = Cascades(map, keys, in: serverVersion, schema)
         sql = isForSQL ? UndoTable(map) : nil
-        jsonColumns = isForSQL ? Set(map.columns.indices.filter { map.columns[$0].type == .json }) : []
+        // SQL never writes a generated column, and MySQL 5.7 logs bytes that are not JSON for a virtual one.
+        jsonColumns = isForSQL ? Set(map.columns.indices.filter { map.columns[$0].type == .json && !map.columns[$0].isGenerated }) : []
         endColumns = isForSQL && isMariaDB && !isDescribed ? VersionedTable.endColumns(of: map) : []
     }
 
@@ -37,6 +38,7 @@ final class RowExamination {
                 findings.block(obstacle)
                 return false
             }
+            if isForSQL, plan.table.dependsOnTimeZone { findings.zonedTables.insert("`\(plan.table.database)`.`\(plan.table.table)`") }
             let found = cascades.find(event)
             for obstacle in found.obstacles { findings.block(obstacle) }
             for warning in found.warnings { findings.warn(warning) }

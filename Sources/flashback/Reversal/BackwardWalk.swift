@@ -16,6 +16,8 @@ struct WalkOptions: Sendable {
     var maxMemory = 16 << 20
     var temporaryFolder = "/tmp"
     var blockBytes = BlockList.defaultBlockBytes
+    /// Whether tables that no schema describes are taken to depend on the time zone.
+    var hasWriterZone = false
 }
 
 /// Reads stretches from the last block to the first, and passes on their events from the last to the first.
@@ -68,17 +70,20 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         /// Whether the statements of the log take the place of a schema. They are not known yet when ``Examination`` selects rows by their
         /// values, and all passes must select the same rows.
         private let usesLog: Bool
+        private let hasWriterZone: Bool
 
         init(_ options: WalkOptions) {
             schema = options.schema
             history = options.history
             usesLog = options.schema == nil && options.filter.conditions.isEmpty
+            hasWriterZone = options.hasWriterZone
         }
 
         func complete(_ map: inout TableMapEvent, at order: UInt64) {
             _ = schema?.match(&map, at: order)
             if usesLog, !UndoTable.knowsNames(of: map) { try? history?.complete(&map, at: order) }
             map.fate = history?.change(of: map, at: order)
+            if schema?.markUses(in: &map) != true, hasWriterZone { map.markAllTimestamps() }
         }
     }
 

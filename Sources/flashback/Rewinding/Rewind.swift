@@ -110,7 +110,7 @@ struct Rewind {
         if let code = current.lastRefusal, Self.passingErrors.contains(code) { throw error }
         switch error.code {
         case .unreachable, .timedOut, .interrupted: throw error
-        case .conflict, .damaged: return RewindRefusal(.data, error.reason)
+        case .conflict, .damaged: return RewindRefusal(.data, error.reason.withoutAdvice)
         default: return RewindRefusal(.other, error.reason)
         }
     }
@@ -208,10 +208,15 @@ extension Verdict {
 }
 
 extension RewindRefusal {
-    /// Leaves out the advice on other outputs, which an operator of a cluster cannot choose.
     init(_ blocker: Verdict.Blocker) {
-        let reason = blocker.reason.split(separator: "; binlog output", maxSplits: 1).first ?? ""
-        self.init(.transaction, (blocker.gtid.map { "\($0): " } ?? "") + reason)
+        self.init(.transaction, (blocker.gtid.map { "\($0): " } ?? "") + blocker.reason.withoutAdvice)
+    }
+}
+
+extension String {
+    /// A reason without the advice on other outputs and options, which an operator of a cluster cannot choose.
+    fileprivate var withoutAdvice: String {
+        String(self[..<(["; binlog output", ApplyOutput.zoneAdvice].compactMap { firstRange(of: $0)?.lowerBound }.min() ?? endIndex)])
     }
 }
 

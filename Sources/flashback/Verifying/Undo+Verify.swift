@@ -8,13 +8,14 @@ extension Undo {
     /// `--apply --dry-run`, which takes locks.
     ///
     /// - Parameters:
+    ///   - isUndone: Whether to compare with the rows before the first change of each instead.
     ///   - report: Takes a line for each conflict.
     ///   - logLine: Takes messages for the user.
-    /// - Returns: Why nothing can be compared, and whether the reason is that names are missing.
+    /// - Returns: Why nothing can be compared, and whether the reason is that something is not known.
     /// - Throws: `conflict` if there are conflicts.
     func verify(
-        _ plan: Plan, on target: Target, report: @escaping (String) -> Void, logLine: (LogLevel, String) -> Void
-    ) throws(ToolError) -> (obstacles: [String], needsNames: Bool) {
+        _ plan: Plan, on target: Target, isUndone: Bool, report: @escaping (String) -> Void, logLine: (LogLevel, String) -> Void
+    ) throws(ToolError) -> (obstacles: [String], isUndecided: Bool) {
         let survey = try survey(plan)
         let nameless = survey.namelessTables.sorted().map {
             "the columns of \($0.quoted) have no names in the binlog, or other names there"
@@ -23,18 +24,40 @@ extension Undo {
         let tables = try TargetTables(survey.tables, on: target, changes: false)
         guard tables.obstacles.isEmpty else { return (tables.obstacles, false) }
         let verification = try Verification(survey, folder: temporaryFolder)
-        try walk(plan, DemandOutput(verification))
+        if isUndone {
+            try walk(plan, UndoneOutput(verification, survey, proof: nil) { _ in })
+        } else {
+            try walk(plan, DemandOutput(verification))
+        }
         try target.query("COMMIT")
         try target.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         try target.query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
-        try walk(plan, VerifyOutput(target, verification, survey, logLine: report))
+        if isUndone {
+            let output = UndoneOutput(verification, survey, proof: RowProof(target)) { difference throws(ToolError) in
+                if difference.isUncertain { verification.uncertainCount += 1 } else { verification.conflictCount += 1 }
+                TerminalLine.clear()
+                report(try difference.place?.prefixing(difference.text) ?? difference.text)
+            }
+            try walk(plan, output)
+        } else {
+            try walk(plan, VerifyOutput(target, verification, survey, logLine: report))
+        }
         try target.query("ROLLBACK")
         logLine(
             .notice,
             "\(verification.comparedCount) rows and keys of \(survey.transactionCount) transactions have been compared at \(target.name)")
         guard verification.conflictCount == 0 else {
-            throw ToolError(.conflict, file: target.name, "\(verification.conflictCount) rows or keys are not what the changes left")
+            let expected = isUndone ? "what they were before the changes" : "what the changes left"
+            throw ToolError(.conflict, file: target.name, "\(verification.conflictCount) rows or keys are not \(expected)")
         }
-        return ([], false)
+        guard verification.uncertainCount > 0 else { return ([], false) }
+        let reason =
+            "\(verification.uncertainCount) rows without a key are equal to rows that the changes have made: check whether they existed before"
+        return ([reason], true)
     }
+}
+
+extension EventPlace {
+    /// A line of `--verify` about a row of the event.
+    func prefixing(_ text: String) throws(ToolError) -> String { "\(path) at byte \(offset)\(try gtid().map { ", \($0)" } ?? ""): \(text)" }
 }

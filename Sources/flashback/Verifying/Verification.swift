@@ -12,6 +12,8 @@ final class Verification {
     /// The number of compared rows, and of keys that must be free.
     var comparedCount: UInt64 = 0
     var conflictCount: UInt64 = 0
+    /// See ``RowProof/Difference/isUncertain``.
+    var uncertainCount: UInt64 = 0
 
     /// - Parameter folder: The folder for the file with the fingerprints, which has no name.
     init(_ survey: Survey, folder: String) throws(ToolError) {

@@ -205,8 +205,7 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
         TerminalLine.clear()
         let row = String(decoding: UnsafeRawBufferPointer(rebasing: rowTexts.unsafeBytes[question.rowText]), as: UTF8.self)
         let name = TableName(database: question.table.map.database, table: question.table.map.table).quoted
-        guard let place = question.place else { return logLine("\(name): \(what): \(row)") }
-        let gtid = try place.gtid().map { ", \($0)" } ?? ""
-        logLine("\(place.path) at byte \(place.offset)\(gtid): \(name): \(what): \(row)")
+        let text = "\(name): \(what): \(row)"
+        logLine(try question.place?.prefixing(text) ?? text)
     }
 }

@@ -25,12 +25,14 @@ struct ScriptedServer: Sendable {
     /// This reference keeps the server running.
     private let server: any Sendable
 
-    static func start(_ kind: Kind, options: [String]) async throws -> ScriptedServer {
+    /// - Parameter release: of MySQL.
+    static func start(_ kind: Kind, release: MySQLRelease = .default, options: [String]) async throws -> ScriptedServer {
         switch kind {
         case .mysql:
-            let server = try await MySQLServer.start("mysql", options: options)
+            let server = try await MySQLServer.start("mysql", release: release, options: options)
             return ScriptedServer(
-                kind: kind, port: server.port, data: server.folder.file("data"), client: try await RealServers.program("mysql"),
+                kind: kind, port: server.port, data: server.folder.file("data"),
+                client: try await RealServers.program("mysql", of: release),
                 clientOptions: ["--ssl-mode=DISABLED"] + server.clientOptions, server: server)
         case .mariadb:
             let server = try await MariaDBServer.start("mariadb", options: options)

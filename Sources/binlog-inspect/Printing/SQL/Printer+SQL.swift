@@ -77,6 +77,7 @@ extension Printer {
         pending.removeAll()
         if sessionState.count > 0 { return enterRowState() }
         setChecks(SessionChecks())
+        returnToUTC()
     }
 
     mutating func enterRowState() {
@@ -84,6 +85,11 @@ extension Printer {
         sink.append(utf8: RedoScript.rowState)
         sessionState.removeAll()
         checks = SessionChecks()
+        zone.reset()
+    }
+
+    private mutating func returnToUTC() {
+        if let setting = zone.setting(isWriters: false) { sink.append(utf8: "\(setting);\n") }
     }
 
     mutating func setChecks(_ wanted: SessionChecks) {
@@ -117,9 +123,12 @@ extension Printer {
                     SessionChecks(
                         foreignKeys: !writesCascades && selectsAll && !rows.event.flags.contains(.noForeignKeyChecks),
                         uniqueKeys: !rows.event.flags.contains(.relaxedUniqueChecks), hasPlainBackslashes: sql.needsPlainBackslashes))
+                if sql.zoned == nil { returnToUTC() } else if options.writerZone == nil { sql.reportZone(options.notices) }
                 isPrepared = true
             }
             lines += 1
+            if table.hasJSON { sql.checkJSON(rows, options.notices) }
+            if let zoned = sql.zoned, zone.appendSetting(for: rows, zoned, into: &sink) { sink.append(";\n") }
             switch rows.event.action {
             case .insert: try printInsert(rows, sql)
             case .update, .partialUpdate: printUpdate(rows, sql)
@@ -127,6 +136,7 @@ extension Printer {
                 sink.append(contentsOf: sql.deleteHead)
                 printCondition(rows, sql)
             }
+            sql.zoned?.appendCheck(of: rows, &writer, into: &sink)
         }
     }
 

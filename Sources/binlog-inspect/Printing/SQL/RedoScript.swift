@@ -46,6 +46,7 @@ enum RedoScript {
     static let prologue = """
         # SQL by binlog-inspect \(kingbusVersion), to be read by mysql or mariadb. The tables' triggers run again.
         # Generated columns are left out if --schema describes them; otherwise MySQL refuses their values (error 3105).
+        # Without --schema or --writer-time-zone, indexes and columns that use a TIMESTAMP are computed in UTC.
         \(saved.saving)\(RowSession.checkConstraints(SavedVariables.save));
         \(mysqlVariables.map { "/*!\($0) SET @kingbus_\($1)=@@SESSION.\($1) */;\n" }.joined())\
         SET @@SESSION.sql_safe_updates=0,@@SESSION.completion_type=0;

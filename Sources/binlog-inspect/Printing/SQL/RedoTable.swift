@@ -21,9 +21,16 @@ final class RedoTable {
     /// Whether a condition on a column ends with a parenthesis.
     let closesCondition: [Bool]
     let changesByItself: [Bool]
-    /// Whether a column is generated, so that a statement must not give it a value. Only a schema shows this, and not the binlog.
+    /// Whether a column is generated or hidden, so that a statement must not give it a value. Only a schema shows generated ones.
     let isGenerated: [Bool]
     let hasGenerated: Bool
+    /// Nil if the table does not depend on the time zone.
+    let zoned: ZonedTable?
+    /// The JSON columns that statements write or compare.
+    private let jsonColumns: [Int]
+    /// Whether what SQL cannot know or write was reported.
+    private var hasReportedZone = false
+    private var hasReportedJSON = false
     /// Integer columns for which the binlog does not say whether they are unsigned.
     private let unsignedUnknown: [Int]
 
@@ -51,7 +58,9 @@ final class RedoTable {
         changesByItself = parts.changesByItself
         conditionLabels = parts.conditions.whole
         closesCondition = comparisons.map { !$0.ending(isKey: false).isEmpty }
-        isGenerated = map.columns.map(\.isGenerated)
+        isGenerated = map.columns.map { $0.isGenerated || $0.isHidden }
+        zoned = ZonedTable(map, parts, comparisons, isUndone: false)
+        jsonColumns = map.columns.indices.filter { map.columns[$0].type == .json && !map.columns[$0].isGenerated }
         hasGenerated = isGenerated.contains(true)
         unsignedUnknown = map.columns.indices.filter { map.columns[$0].isUnsigned == nil && map.columns[$0].type.isInteger }
     }
@@ -94,6 +103,28 @@ final class RedoTable {
         for column in unsignedUnknown {
             guard let index = rows.afterIndex(of: column), let value = rows.after(index).integer else { continue }
             if Int64(bitPattern: value) < 0 { throw unknown("whether its column \(column + 1) is unsigned") }
+        }
+    }
+
+    /// Reports that the time zone of the table's writers is not known.
+    func reportZone(_ notices: WarnOnce) {
+        guard !hasReportedZone else { return }
+        hasReportedZone = true
+        notices.logLine(
+            about: "the time zone of \(map.printedName)",
+            "\(map.printedName): a generated column, an index or a CHECK depends on the time zone in which its rows were written: the "
+                + "server's default is used; --writer-time-zone names another one")
+    }
+
+    /// Reports a row with JSON that SQL may not create exactly.
+    func checkJSON(_ rows: borrowing RowReader, _ notices: WarnOnce) {
+        for column in jsonColumns where !hasReportedJSON {
+            guard let index = rows.afterIndex(of: column), (try? rows.after(index).isExactInSQL()) == false else { continue }
+            hasReportedJSON = true
+            notices.logLine(
+                about: "the JSON of \(map.printedName)",
+                "\(map.printedName): JSON has a binary string or a TIMESTAMP, which the server may store with another type; mysqlbinlog "
+                    + "replays it exactly")
         }
     }
 

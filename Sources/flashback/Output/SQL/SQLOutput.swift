@@ -48,16 +48,24 @@ struct SQLOutput: SharedOutput, ~Copyable {
     /// Whether the session has the SQL mode NO_BACKSLASH_ESCAPES: a backslash in quotes is an ordinary character.
     private var hasPlainBackslashes = false
     private var foreignKeys: ForeignKeyChecks
-    /// See ``Undo/givesNewKeys``.
+    private var zone: SessionZone
     private let givesNewKeys: Bool
+    private let stopsOnMissingRow: Bool
 
-    /// - Parameters:
-    ///   - queue: Gives each thread its turn to write to the file.
-    ///   - keepsLaterRows: See ``Plan/keepsLaterRows``.
-    ///   - givesNewKeys: See ``Undo/givesNewKeys``.
-    init(_ file: SQLFile, _ queue: StretchQueue, keepsLaterRows: Bool, givesNewKeys: Bool) {
-        self.givesNewKeys = givesNewKeys
-        foreignKeys = ForeignKeyChecks(keepsLaterRows: keepsLaterRows)
+    /// See ``Plan/keepsLaterRows``, and the properties of ``Undo``.
+    struct Settings {
+        var keepsLaterRows: Bool
+        var givesNewKeys: Bool
+        var stopsOnMissingRow: Bool
+        var writerZone: WriterZone
+    }
+
+    /// - Parameter queue: Gives each thread its turn to write to the file.
+    init(_ file: SQLFile, _ queue: StretchQueue, _ settings: Settings) {
+        givesNewKeys = settings.givesNewKeys
+        stopsOnMissingRow = settings.stopsOnMissingRow
+        zone = SessionZone(writers: settings.writerZone)
+        foreignKeys = ForeignKeyChecks(keepsLaterRows: settings.keepsLaterRows)
         let target = Target(file, queue)
         self.target = target
         sink.drain = { target.write($0) }
@@ -91,6 +99,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         // The statements of the next thread need the settings that the beginning of the script makes.
         setForeignKeyChecks(false)
         setSQLMode(false)
+        returnToUTC()
         target.write(sink.bytes)
         sink.removeAll()
         try makeRoom()
@@ -108,6 +117,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
         let table = tables.table(plan)
         setSQLMode(table.needsPlainBackslashes)
         let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
+        if table.zoned == nil { returnToUTC() }
+        if table.zoned != nil || stopsOnMissingRow { return try undoWithChecks(event, plan, table, newKey: newKey) }
         if event.byteCount > Self.turnedRoundBytes { return try undoEach(event, plan, table, newKey: newKey) }
         scratch.removeAll()
         if !rowEnds.isEmpty { rowEnds.removeAll(keepingCapacity: true) }
@@ -128,6 +139,37 @@ struct SQLOutput: SharedOutput, ~Copyable {
         _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, newKey: Int?
     ) throws(CodecError) {
         try rows.forEach(of: event, plan) { row in Self.write(row, table, newKey: newKey, &writer, into: &sink) }
+    }
+
+    /// Writes each row with the statements that it needs before and after it.
+    private mutating func undoWithChecks(
+        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, newKey: Int?
+    ) throws(CodecError) {
+        try rows.forEach(of: event, plan) { row in
+            guard Self.needsStatement(row, table) else { return }
+            if let zoned = table.zoned, zone.appendSetting(for: row, zoned, into: &sink) { sink.append(";\n") }
+            Self.write(row, table, newKey: newKey, &writer, into: &sink)
+            if stopsOnMissingRow, row.event.hasAfter { appendStopOnMissingRow(row, table) }
+            table.zoned?.appendCheck(of: row, &writer, into: &sink)
+        }
+    }
+
+    private mutating func appendStopOnMissingRow(_ row: borrowing RowReader, _ table: UndoTable) {
+        sink.append(contentsOf: ScriptStop.head)
+        sink.append("ROW_COUNT()<1")
+        // ROW_COUNT does not count a row that already had its old values. Only a key can find such a row.
+        if row.event.hasBefore, table.isFoundByKey {
+            sink.append(" AND NOT EXISTS(SELECT 1 FROM ")
+            sink.append(contentsOf: table.quotedName)
+            sink.append(" WHERE ")
+            Self.writeCondition(row, table, &writer, into: &sink)
+            sink.append(")")
+        }
+        sink.append(contentsOf: table.missingRowStop)
+    }
+
+    private mutating func returnToUTC() {
+        if let setting = zone.setting(isWriters: false) { sink.append(utf8: "\(setting);\n") }
     }
 
     private mutating func setForeignKeyChecks(_ isOn: Bool) {
@@ -173,17 +215,23 @@ struct SQLOutput: SharedOutput, ~Copyable {
         }
     }
 
+    /// Whether ``write(_:_:newKey:_:into:)`` appends a statement.
+    @inline(__always)
+    static func needsStatement(_ rows: borrowing RowReader, _ table: UndoTable) -> Bool {
+        guard rows.event.hasBefore, rows.event.hasAfter else { return true }
+        for index in 0..<rows.afterCount {
+            let value = rows.after(index)
+            if table.isNamed[value.columnIndex], !value.isSame(as: rows.before(table.beforeIndices[value.columnIndex])) { return true }
+        }
+        return false
+    }
+
     /// Appends the beginning of an UPDATE that sets only changed columns, because some cannot be set, such as generated ones. Returns false
     /// and appends nothing if nothing has changed.
     private static func writeAssignments(
         _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
     ) -> Bool {
-        var changes = false
-        for index in 0..<rows.afterCount where !changes {
-            let value = rows.after(index)
-            changes = table.isNamed[value.columnIndex] && !value.isSame(as: rows.before(table.beforeIndices[value.columnIndex]))
-        }
-        guard changes else { return false }
+        guard needsStatement(rows, table) else { return false }
         sink.append(contentsOf: table.updatePrefix)
         var isFirst = true
         for index in 0..<rows.beforeCount {

@@ -7,13 +7,15 @@ final class UndoTable {
     let map: TableMapEvent
     private let parts: TableSQL
     let deleteHead: [UInt8]
+    /// `` `database`.`table` ``.
+    var quotedName: [UInt8] { parts.name }
     /// The names of the columns in backticks.
     let names: [[UInt8]]
     /// Whether a column is text. Different texts, such as `a` and `A`, can be equal as keys, according to the collation.
     let isText: [Bool]
     /// See ``TableSQL/needsPlainBackslashes``.
     var needsPlainBackslashes: Bool { parts.needsPlainBackslashes }
-    /// Columns that SQL can name: neither hidden columns of functional indexes nor generated columns.
+    /// Columns that SQL can name: neither hidden columns of indexes nor generated columns.
     let isNamed: [Bool]
     /// Columns that were added later without a default, each with a comma after it, and the initial values of their types.
     private let filled: (names: [UInt8], values: [UInt8])
@@ -27,6 +29,15 @@ final class UndoTable {
     let floatLabels: ColumnLabels
     /// See ``TableMapEvent/Column/wholeDigits``. The columns are those of today.
     let wholeDigits: [Int?]
+    /// Nil if the table does not depend on the time zone.
+    let zoned: ZonedTable?
+    /// The text before the values of the primary key.
+    var keyLabels: ColumnLabels { parts.conditions.key }
+    /// How ``RowProof`` has read the rows of the last event.
+    var proof: ProofTable?
+    /// The end of a ``ScriptStop`` for a statement that has found no row.
+    private(set) lazy var missingRowStop = ScriptStop.end(
+        "the statement before this one has found no row in \(TableName(database: map.database, table: map.table).quoted)")
 
     // The properties below depend on the columns in the row images of the last event.
     private var event: RowsEvent?
@@ -44,8 +55,8 @@ final class UndoTable {
     /// The columns that are compared after a row was found by its key, and the text before their values.
     private(set) var comparedColumns: [Int] = []
     let comparedLabels: ColumnLabels
-    /// Whether rows are found by their key and then compared.
-    var isFoundByKey: Bool { !comparedColumns.isEmpty }
+    /// Whether ``conditionColumns`` are the primary key.
+    private(set) var isFoundByKey = false
 
     /// The only column of the primary key if it is an integer, as AUTO_INCREMENT needs it; nil for other keys and unknown ones.
     static func integerKey(of map: TableMapEvent) -> Int? {
@@ -55,13 +66,8 @@ final class UndoTable {
         return column
     }
 
-    private static let hiddenPrefix = "!hidden!"
-
     /// Whether the binlog names all columns.
     static func knowsNames(of map: TableMapEvent) -> Bool { map.columns.allSatisfy { $0.name != nil } }
-
-    /// Whether a column is the hidden one of a functional index.
-    static func isHidden(_ name: String) -> Bool { name.hasPrefix(hiddenPrefix) }
 
     /// - Parameters:
     ///   - event: A TABLE_MAP whose columns have names.
@@ -76,7 +82,7 @@ final class UndoTable {
         self.comparesAll = comparesAll
         deleteHead = parts.deleteHead
         names = parts.columnNames
-        isNamed = map.columns.map { !$0.isGenerated && $0.name.map { !Self.isHidden($0) } ?? (event.fate == nil) }
+        isNamed = map.columns.map { !$0.isGenerated && !$0.isHidden && ($0.name != nil || event.fate == nil) }
         filled = Self.filledColumns(map)
         changesByItself = parts.changesByItself
         values = parts.values
@@ -84,6 +90,7 @@ final class UndoTable {
         conditionLabels = parts.conditions.whole
         comparedLabels = parts.conditions.whole
         wholeDigits = zip(event.columns, definitions).map { column, today in today.map(\.wholeDigits) ?? column.wholeDigits }
+        zoned = ZonedTable(map, parts, comparisons, isUndone: true)
         isText = comparisons.map(\.isText)
         floatLabels = ColumnLabels(parts.columnNames.map { $0 + Array("+0e0<=>".utf8) }, separator: Array(" AND ".utf8))
         hasSpecialCondition = zip(event.columns, comparisons).map { $0.type == .float || !$1.ending(isKey: false).isEmpty }
@@ -115,11 +122,12 @@ final class UndoTable {
         let key = map.primaryKey.map(\.column)
         // A column of the key may be generated. It is compared only if some other columns are not known, because its value is computed from
         // them.
-        let isFoundByKey =
+        isFoundByKey =
             !key.isEmpty && key.allSatisfy(isKnown) && (key.allSatisfy { isNamed[$0] } || known.count < columns.count)
         conditionColumns = isFoundByKey ? key : known
         conditionLabels = isFoundByKey ? parts.conditions.key : parts.conditions.whole
-        comparedColumns = isFoundByKey && comparesAll ? known : []
+        // MySQL 5.7 and 8.0 find no row if the condition on a binary key is repeated. Only the text of a key needs a stricter one.
+        comparedColumns = isFoundByKey && comparesAll ? known.filter { isText[$0] || !key.contains($0) } : []
     }
 
     private static func indices(_ columns: [UInt8], _ count: Int) -> [Int] {

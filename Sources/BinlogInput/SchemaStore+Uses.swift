@@ -1,0 +1,21 @@
+import Common
+
+extension SchemaStore {
+    /// Sets the ``ColumnUse`` of an event's columns, according to the table of today. The event must have its names and its fate.
+    ///
+    /// - Returns: False if the schema does not have the table.
+    package func markUses(in map: inout TableMapEvent) -> Bool {
+        var name = Name(database: map.database, table: map.table)
+        var places = map.columns.map { (name: $0.name, isRedefined: false) }
+        if case .exists(let today)? = map.fate {
+            name = Name(database: today.database, table: today.table)
+            for (index, fate) in zip(places.indices, today.fates) {
+                guard case .kept(let column) = fate else { continue }
+                places[index] = (column.name, today.columns[column.index].redefinedBy != nil)
+            }
+        }
+        guard let table = table(name) else { return false }
+        table.markUses(in: &map, places)
+        return true
+    }
+}

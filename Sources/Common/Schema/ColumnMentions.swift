@@ -1,0 +1,132 @@
+/// The columns that the expressions and indexes of a table name. All names are in lowercase. There may be other words among them.
+package struct ColumnMentions: Hashable, Sendable {
+    /// In generated columns, functional indexes and CHECK constraints.
+    package var inExpressions: Set<String> = []
+    package var inIndexes: Set<String> = []
+    /// The number of MariaDB's long unique keys. Each adds a hidden column.
+    package var hashKeyCount = 0
+
+    package init() {}
+
+    /// Takes an expression as `information_schema` shows it, with names in backticks.
+    package mutating func add(expression: String) {
+        // A tokenizer would fail: MySQL shows each quote with a backslash before it, also one that begins a string.
+        let parts = expression.lowercased().replacing("``", with: "\0").split(separator: "`")
+        inExpressions.formUnion(parts.map { String($0.replacing("\0", with: "`")) })
+    }
+
+    fileprivate mutating func formUnion(_ other: ColumnMentions) {
+        inExpressions.formUnion(other.inExpressions)
+        inIndexes.formUnion(other.inIndexes)
+    }
+}
+
+extension TableSchema {
+    /// Sets the ``ColumnUse`` of an event's columns.
+    ///
+    /// - Parameter places: What became of each column of the event: its name in this table, and whether it was defined again since.
+    package func markUses(in map: inout TableMapEvent, _ places: [(name: String?, isRedefined: Bool)]) {
+        guard !mentions.inExpressions.isEmpty || !mentions.inIndexes.isEmpty else { return }
+        let known = Dictionary(columns.map { ($0.name.lowercased(), $0) }) { first, _ in first }
+        for (index, place) in places.enumerated() {
+            let name = place.name?.lowercased() ?? ""
+            let column = known[name]
+            var use = ColumnUse()
+            let isRead = column.map { $0.isGenerated || mentions.inExpressions.contains(name) } ?? !mentions.inExpressions.isEmpty
+            if map.columns[index].isTimestamp, isRead, !mentions.inExpressions.isEmpty { use.insert(.zoned) }
+            if mentions.inIndexes.contains(name) { use.insert(.indexed) }
+            if let column, column.isGenerated {
+                if column.isVirtual { use.insert(.virtual) }
+                if !place.isRedefined, !column.isVirtual || use.contains(.indexed) { use.insert(.keptResult) }
+            }
+            map.columns[index].use.formUnion(use)
+        }
+    }
+
+    /// Sets the ``mentions`` of tables from the CREATE TABLE, ALTER TABLE and CREATE INDEX statements of a text.
+    static func addMentions(in text: [UInt8], to tables: inout [TableSchema]) throws(SQLError) {
+        var scanner = MentionScanner(reader: DefinitionReader(text))
+        try scanner.scan()
+        // Statements about a table that was renamed later may belong to any table.
+        var renamed = ColumnMentions()
+        let names = Set(tables.map { $0.name.lowercased() })
+        for (name, mentions) in scanner.found where !names.contains(name) { renamed.inExpressions.formUnion(mentions.inExpressions) }
+        for index in tables.indices {
+            var mentions = scanner.found[tables[index].name.lowercased()] ?? ColumnMentions()
+            mentions.formUnion(renamed)
+            tables[index].mentions = mentions
+        }
+    }
+}
+
+/// Finds the parentheses that hold expressions or the parts of an index.
+private struct MentionScanner {
+    var reader: DefinitionReader
+    /// By the names of tables in lowercase, without their databases.
+    private(set) var found: [String: ColumnMentions] = [:]
+
+    init(reader: DefinitionReader) { self.reader = reader }
+
+    mutating func scan() throws(SQLError) {
+        try reader.advance()
+        while reader.token.kind != .end {
+            guard reader.isWord("create") || reader.isWord("alter") else {
+                try reader.advance()
+                continue
+            }
+            try reader.advance()
+            try reader.skip(anyOf: ["or", "replace", "online", "ignore", "unique"])
+            let isIndex = try reader.skip("index")
+            while isIndex, !reader.isAtEnd, !reader.isWord("on") { try reader.advance() }
+            guard try reader.skip(isIndex ? "on" : "table") else { continue }
+            try reader.skip(anyOf: ["if", "not", "exists"])
+            guard let name = try reader.takeTableName()?.table.lowercased() else { continue }
+            let mentions = try statement(isIndex: isIndex)
+            found[name, default: ColumnMentions()].formUnion(mentions)
+            let hashKeyCount = max(mentions.hashKeyCount, found[name]?.hashKeyCount ?? 0)
+            found[name]?.hashKeyCount = hashKeyCount
+        }
+    }
+
+    /// Reads the rest of a statement.
+    ///
+    /// - Parameter isIndex: Whether the first parentheses hold the parts of an index.
+    private mutating func statement(isIndex: Bool) throws(SQLError) -> ColumnMentions {
+        var mentions = ColumnMentions()
+        var isKey = isIndex
+        var isUnique = false
+        while !reader.isAtEnd {
+            let word = reader.word
+            if word == "create" { break }
+            if reader.isSymbol(.openParenthesis), isKey {
+                try names(into: &mentions, expressionDepth: 2)
+                continue
+            }
+            if reader.isSymbol(.comma) || reader.isSymbol(.closeParenthesis) { (isKey, isUnique) = (false, false) }
+            try reader.advance()
+            switch word {
+            case "as", "check": if reader.isSymbol(.openParenthesis) { try names(into: &mentions, expressionDepth: 1) }
+            case "key", "index": isKey = true
+            case "unique": (isKey, isUnique) = (true, true)
+            case "using": if isUnique, reader.isWord("hash") { mentions.hashKeyCount += 1 }
+            default: break
+            }
+        }
+        return mentions
+    }
+
+    /// Takes the names in parentheses, and moves past the closing one.
+    ///
+    /// - Parameter expressionDepth: Names in at least so many parentheses belong to an expression.
+    private mutating func names(into mentions: inout ColumnMentions, expressionDepth: Int) throws(SQLError) {
+        var depth = 0
+        repeat {
+            if reader.isSymbol(.openParenthesis) { depth += 1 }
+            if reader.isSymbol(.closeParenthesis) { depth -= 1 }
+            if let name = reader.name?.lowercased() {
+                if depth >= expressionDepth { mentions.inExpressions.insert(name) } else { mentions.inIndexes.insert(name) }
+            }
+            try reader.advance()
+        } while depth > 0 && reader.token.kind != .end
+    }
+}
