@@ -4,11 +4,6 @@ import Foundation
 struct ScriptedServer: Sendable {
     enum Kind: String, CaseIterable, Sendable {
         case mysql, mariadb
-
-        /// The statement that shows the binlog file which the server writes.
-        var showBinlogStatus: String {
-            self == .mysql ? MySQLRelease.default.spelling(of: "SHOW BINARY LOG STATUS;") : "SHOW MASTER STATUS;"
-        }
     }
 
     /// Options that differ as much as possible from a server's defaults.
@@ -18,6 +13,7 @@ struct ScriptedServer: Sendable {
     ]
 
     let kind: Kind
+    let tested: TestedServer
     let port: Int
     let data: String
     let client: String
@@ -31,14 +27,14 @@ struct ScriptedServer: Sendable {
         case .mysql:
             let server = try await MySQLServer.start("mysql", release: release, options: options)
             return ScriptedServer(
-                kind: kind, port: server.port, data: server.folder.file("data"),
+                kind: kind, tested: .mysql(release), port: server.port, data: server.folder.file("data"),
                 client: try await RealServers.program("mysql", of: release),
                 clientOptions: ["--ssl-mode=DISABLED"] + server.clientOptions, server: server)
         case .mariadb:
             let server = try await MariaDBServer.start("mariadb", options: options)
             return ScriptedServer(
-                kind: kind, port: server.port, data: server.folder.file("data"), client: try await MariaDBServer.program("mariadb"),
-                clientOptions: server.clientOptions, server: server)
+                kind: kind, tested: .mariadb, port: server.port, data: server.folder.file("data"),
+                client: try await MariaDBServer.program("mariadb"), clientOptions: server.clientOptions, server: server)
         }
     }
 

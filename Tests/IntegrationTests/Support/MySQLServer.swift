@@ -36,8 +36,25 @@ final class MySQLServer: Sendable {
         _ name: String, release: MySQLRelease = .default, options: [String] = [], in space: NetworkNamespace? = nil
     ) async throws -> MySQLServer {
         let server = try MySQLServer(name, release, options, space)
+        if release >= .v80, options.contains(lowerCaseNames) { try await server.initialiseWithLowerCaseNames() }
         try await server.start()
         return server
+    }
+
+    /// The option with which a server stores the names of databases and tables in lower case. With it, MySQL 8.0 and newer start slowly.
+    static let lowerCaseNames = "--lower-case-table-names=1"
+
+    /// From 8.0 on, the setting must be that of the data directory, so a copy of the template cannot be used.
+    private func initialiseWithLowerCaseNames() async throws {
+        let users = try folder.write(
+            "CREATE USER root@'127.0.0.1';\nGRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;\n", to: "users")
+        try await Command.succeed(
+            try await RealServers.program("mysqld", of: release),
+            [
+                "--initialize-insecure", "--disable-log-bin", Self.lowerCaseNames, "--datadir=\(folder.file("data"))",
+                "--init-file=\(users)",
+            ],
+            within: .seconds(300))
     }
 
     private init(_ name: String, _ release: MySQLRelease, _ options: [String], _ space: NetworkNamespace?) throws {

@@ -3,269 +3,203 @@ import TestSupport
 /// A random table that is altered while some of its rows change. Each of these has a twin that no statement changes: once the changes are
 /// undone, both are the same again.
 struct AlteredCase {
-    /// The outputs of flashback that may be unable to undo earlier changes because of a statement.
-    enum Reach: Comparable {
-        case nobody
-        /// It finds columns by their places.
-        case binlogOutput
-        case everybody
+    /// The kinds of tables and statements that cases have.
+    enum Mix: String {
+        /// Plain tables in UTC, and one ALTER TABLE after each few changes. Shares of different releases of Kingbus are compared with it, so
+        /// it must stay as it is.
+        case basic
+        /// Also everything that ``Trait`` lists, and tables that are not altered.
+        case wide
     }
 
-    /// A statement that altered the table.
-    private struct Alteration {
-        let text: String
-        /// The columns that it adds, drops, renames, moves or defines, by their numbers.
-        let columns: Set<Int>
-        let reach: Reach
+    /// What all cases of a batch have in common.
+    struct Setting {
+        let server: TestedServer
+        let mix: Mix
+        let way: AlteredBatch.Way
+        let hasLowerCaseNames: Bool
+        let hasPerconaToolkit: Bool
+        /// Whether the rows are written in another time zone than the undo uses.
+        let hidesZone: Bool
 
-        /// The text as messages show it.
-        var excerpt: String { text.count > 80 ? "\(text.prefix(80))…" : text }
+        /// The name of a database or table as the server stores it.
+        func stored(_ name: String) -> String { hasLowerCaseNames ? name.lowercased() : name }
     }
 
-    private struct Column {
+    enum Step {
+        case sql(String)
+        /// A run of pt-online-schema-change.
+        case percona(table: String, changes: String)
+
+        var text: String {
+            switch self {
+            case .sql(let text): text
+            case .percona(let table, let changes): "-- pt-online-schema-change of \(table): \(changes)"
+            }
+        }
+    }
+
+    struct Column {
         /// It stays the same when the column is changed.
         let number: Int
         var column: RandomColumn
+        /// Whether no statement alters it.
+        var isFixed = false
+        /// For a key: its value in the row whose `k` is `#`.
+        var derivation: String?
 
         var name: String { column.name.quotedName }
     }
 
-    /// The key of a twin is greater by this number.
-    private static let twinDistance = 1000
     private static let names = ["a", "b`c", "select", "é", "x y", "漢", "Z", "m-n", "q?"]
 
     let number: Int
+    let setting: Setting
     /// Whether the binlog names the columns.
     let isFull: Bool
-    private(set) var creation = ""
+    /// Creates the table.
+    private(set) var creation: [String] = []
     /// Inserts the rows, and a twin for each.
-    private(set) var fill: [String] = []
+    private(set) var fill = ""
     /// The changes and alterations that follow.
-    private(set) var statements: [String] = []
+    var steps: [Step] = []
+    var traits: Set<Trait> = []
+    /// Conditions that find rows through an index.
+    var lookups: [String] = []
 
-    /// All statements, for messages.
-    var script: String { ([creation] + fill + statements).joined(separator: "\n") }
-
-    private let kind: ScriptedServer.Kind
-    private var hasKey: Bool
-    private var isRenamed = false
-    private var columns: [Column] = []
-    private var lastNumber = 0
+    var columns: [Column] = []
+    /// The keys as CREATE TABLE has them.
+    var keys: [String] = []
+    /// Whether it has a primary key that statements can name.
+    var hasKey: Bool
+    var isRenamed = false
+    var alterations: [Alteration] = []
     /// For each name, the numbers of the columns that have ever had it.
-    private var namesakes: [String: Set<Int>] = [:]
-    private var alterations: [Alteration] = []
+    private(set) var namesakes: [String: Set<Int>] = [:]
+    private var lastNumber = 0
     private var rowCount = 4
 
-    init(_ number: Int, on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    var server: TestedServer { setting.server }
+    /// All statements, for messages.
+    var script: String { (creation + [fill] + steps.map(\.text)).joined(separator: "\n") }
+
+    init(_ number: Int, _ setting: Setting, _ random: inout SeededGenerator) {
         self.number = number
-        self.kind = kind
-        isFull = random.chance(50)
+        self.setting = setting
+        isFull = random.chance(50) && !setting.server.isMySQL57
         hasKey = random.chance(70)
         let key = RandomColumn(name: "k", family: .integer(bits: 8, isUnsigned: false), type: "INT", isNullable: false)
-        columns = [Column(number: 0, column: key)]
-        for _ in 0..<Int.random(in: 1...4, using: &random) { columns.append(newColumn(&random)) }
-        let definitions = columns.map(\.column.definition) + (hasKey ? ["PRIMARY KEY (k)"] : [])
-        creation = "CREATE TABLE \(table) (\(definitions.joined(separator: ", ")));"
-        let others = ordinary.map { ", \($0.name)" }.joined()
-        fill = (1...rowCount).map { "INSERT IGNORE INTO \(table) (k\(others)) VALUES (\(values(key: $0, &random)));" }
-        fill.append("INSERT IGNORE INTO \(table) (k\(others)) SELECT k + \(Self.twinDistance)\(others) FROM \(table);")
-        let metadata = isFull ? "FULL" : kind == .mariadb ? random.pick(["NO_LOG", "MINIMAL"]) : "MINIMAL"
-        statements = ["SET GLOBAL binlog_row_metadata=\(metadata);"]
+        columns = [Column(number: 0, column: key, isFixed: true, derivation: "#")]
+        keys = hasKey ? ["PRIMARY KEY (k)"] : []
+        for _ in 0..<Int.random(in: 1...(setting.mix == .basic ? 4 : 3), using: &random) { columns.append(newColumn(&random)) }
+        if setting.mix == .wide { addTraits(&random) }
+        addCreation(&random)
+        let metadata = isFull ? "FULL" : server == .mariadb ? random.pick(["NO_LOG", "MINIMAL"]) : "MINIMAL"
+        if !server.isMySQL57 { steps = [.sql("SET GLOBAL binlog_row_metadata=\(metadata);")] }
+        guard setting.mix == .basic else {
+            addWideSteps(&random)
+            return
+        }
         for _ in 0..<random.pick([1, 1, 2, 3]) {
-            for _ in 0..<Int.random(in: 1...2, using: &random) { addChange(&random) }
+            addChanges(&random)
             addAlteration(&random)
         }
     }
 
+    private mutating func addCreation(_ random: inout SeededGenerator) {
+        creation = ["CREATE TABLE \(table) (\((columns.map(\.column.definition) + keys).joined(separator: ", ")));"]
+        if traits.contains(.invisibleKey) {
+            creation = ["SET sql_generate_invisible_primary_key=ON;"] + creation + ["SET sql_generate_invisible_primary_key=OFF;"]
+        }
+        // INSERT … SELECT cannot make the twins: on MySQL 5.7 it changes a TIMESTAMP whose local time has two meanings.
+        let rows =
+            (1...rowCount).flatMap { key in
+                var same = random
+                return [values(key: key + TwinTable.distance, &same), values(key: key, &random)]
+            }
+        fill = "\(insert(rows));"
+    }
+
     // MARK: - Names
 
+    private var firstName: String { "\(setting.mix == .basic ? "t" : "T")\(number)" }
     /// The current name.
-    var table: String { "t\(number)\(isRenamed ? "_new" : "")" }
-    /// The names that the table had when its rows changed.
-    var formerNames: [String] { ["t\(number)"] + (isRenamed ? [table] : []) }
+    var table: String { firstName + (isRenamed ? "_moved" : "") }
+    /// The names that the table had when its rows changed, as the server stores them.
+    var formerNames: [String] { ([firstName] + (isRenamed ? [table] : [])).map(setting.stored) }
 
-    /// All but the key, which no statement alters. Another column may be added or moved to its left.
-    private var ordinary: [Column] { columns.filter { $0.number > 0 } }
+    var twins: TwinTable { TwinTable(name: setting.stored(table), lookups: lookups) }
 
-    private mutating func newName(_ random: inout SeededGenerator) -> String {
+    /// The places of the columns that statements may alter. Another column may be added or moved to the left of the others.
+    var alterable: [Int] { columns.indices.filter { !columns[$0].isFixed } }
+    /// The columns that statements give values to.
+    var written: [Column] { columns.filter { $0.column.generation == nil } }
+
+    func newName(_ random: inout SeededGenerator) -> String {
         let used = Set(columns.map(\.column.name))
         return random.pick(Self.names.filter { !used.contains($0) })
     }
 
-    private mutating func note(_ column: Column) { namesakes[column.column.name, default: []].insert(column.number) }
+    mutating func note(_ column: Column) { namesakes[column.column.name, default: []].insert(column.number) }
 
-    private mutating func newColumn(_ random: inout SeededGenerator) -> Column {
+    mutating func numbered(_ column: RandomColumn) -> Column {
         lastNumber += 1
-        let name = newName(&random)
-        let column = Column(number: lastNumber, column: .make(name, on: kind, isPartitioned: false, &random))
+        let column = Column(number: lastNumber, column: column)
         note(column)
         return column
     }
 
+    mutating func newColumn(_ random: inout SeededGenerator) -> Column {
+        let name = newName(&random)
+        guard setting.mix == .wide, random.chance(35) else { return numbered(.make(name, on: server, isPartitioned: false, &random)) }
+        let column = RandomColumn.delicate(name, on: server, &random)
+        if column.hasWideLabels { traits.insert(.wideLabels) }
+        if case .json = column.family { traits.insert(.doublesInJSON) }
+        return numbered(column)
+    }
+
     // MARK: - Changes of rows
 
+    /// Adds a statement. In the wide mix each has another time, so that a default of CURRENT_TIMESTAMP shows which one gave the value.
+    mutating func add(_ statement: String) {
+        let clock = setting.mix == .wide ? "SET timestamp=\(RandomZone.now + number * 200 + steps.count * 2).25; " : ""
+        steps.append(.sql("\(clock)\(statement);"))
+    }
+
+    private func insert(_ rows: [String]) -> String {
+        "INSERT IGNORE INTO \(table) (\(written.map(\.name).joined(separator: ", "))) VALUES \(rows.joined(separator: ", "))"
+    }
+
     private func values(key: Int, _ random: inout SeededGenerator) -> String {
-        columns.map { $0.number == 0 ? "\(key)" : Self.value($0, &random) }.joined(separator: ", ")
+        "(\(written.map { Self.value($0, key: key, &random) }.joined(separator: ", ")))"
     }
 
     /// Any value but the empty one of an ENUM, which stands for an invalid value: servers warn when it is put back.
-    private static func value(_ column: Column, _ random: inout SeededGenerator) -> String {
+    private static func value(_ column: Column, key: Int, _ random: inout SeededGenerator) -> String {
+        if let derivation = column.derivation { return derivation.replacing("#", with: "\(key)") }
         while true {
             let value = column.column.value(&random)
             if value != "''" { return value }
         }
     }
 
-    private mutating func addChange(_ random: inout SeededGenerator) {
+    mutating func addChanges(_ random: inout SeededGenerator) {
+        for _ in 0..<Int.random(in: 1...2, using: &random) { add(change(&random).statement) }
+    }
+
+    /// A statement that changes one row, and the `k` of that row.
+    mutating func change(_ random: inout SeededGenerator) -> (statement: String, key: Int) {
         let key = Int.random(in: 1...rowCount, using: &random)
+        let others = written.filter { $0.number > 0 }
         switch Int.random(in: 0..<5, using: &random) {
         case 0:
             rowCount += 1
-            let list = columns.map(\.name).joined(separator: ", ")
-            statements.append("INSERT IGNORE INTO \(table) (\(list)) VALUES (\(values(key: rowCount, &random)));")
-        case 1...3 where columns.count > 1:
-            let column = random.pick(ordinary)
-            statements.append("UPDATE IGNORE \(table) SET \(column.name) = \(Self.value(column, &random)) WHERE k = \(key);")
-        default: statements.append("DELETE FROM \(table) WHERE k = \(key);")
+            return (insert([values(key: rowCount, &random)]), rowCount)
+        case 1...3 where !others.isEmpty:
+            let column = random.pick(others)
+            let value = Self.value(column, key: key + TwinTable.distance / 2, &random)
+            return ("UPDATE IGNORE \(table) SET \(column.name) = \(value) WHERE k = \(key)", key)
+        default: return ("DELETE FROM \(table) WHERE k = \(key)", key)
         }
-    }
-
-    // MARK: - Alterations
-
-    private mutating func alter(_ changes: String, _ columns: [Int], _ reach: Reach) {
-        let text = "ALTER TABLE \(table) \(changes)"
-        alterations.append(Alteration(text: text, columns: Set(columns), reach: reach))
-        statements.append("\(text);")
-    }
-
-    private mutating func addAlteration(_ random: inout SeededGenerator) {
-        let others = columns.indices.filter { columns[$0].number > 0 }
-        guard let index = others.randomElement(using: &random) else { return addColumn(&random) }
-        switch Int.random(in: 0..<20, using: &random) {
-        case 0...4: addColumn(&random)
-        case 5, 6: drop(index, &random)
-        case 7, 8: rename(index, &random)
-        case 9 where others.count > 1: swapNames(others[0], others[1])
-        case 10...12: redefine(index, as: columns[index].column, &random)
-        case 13...15: redefine(index, as: columns[index].column.related(on: kind, &random), &random)
-        case 16: convert(&random)
-        case 17: alter(random.pick(["ADD KEY (k)", "COMMENT='another one'"]), [], .nobody)
-        case 18 where hasKey:
-            hasKey = false
-            alter("DROP PRIMARY KEY", [], .everybody)
-        case 19 where !isRenamed: renameTable()
-        default: addColumn(&random)
-        }
-    }
-
-    /// A place for a column, in SQL and as an index; usually the end.
-    private func place(_ random: inout SeededGenerator) -> (text: String, index: Int) {
-        if random.chance(60) { return ("", columns.count) }
-        if random.chance(30) { return (" FIRST", 0) }
-        let index = Int.random(in: columns.indices, using: &random)
-        return (" AFTER \(columns[index].name)", index + 1)
-    }
-
-    private mutating func addColumn(_ random: inout SeededGenerator) {
-        let (text, index) = place(&random)
-        var column = newColumn(&random)
-        var reach = Reach.everybody
-        if random.chance(60) {
-            // Existing rows get the same value as rows that are put back.
-            let (type, family, value) = random.pick([
-                ("INT", RandomColumn.Family.integer(bits: 8, isUnsigned: false), "7"),
-                ("VARCHAR(20) CHARACTER SET utf8mb4", .text(characters: 20), "'é'"), ("DATE", .date, "'2026-11-21'"),
-            ])
-            column.column = RandomColumn(
-                name: column.column.name, family: family, type: type, isNullable: random.chance(50), attributes: " DEFAULT \(value)")
-            reach = text.isEmpty ? .nobody : .binlogOutput
-        }
-        columns.insert(column, at: index)
-        alter("ADD COLUMN \(column.column.definition)\(text)", [column.number], reach)
-    }
-
-    private mutating func drop(_ index: Int, _ random: inout SeededGenerator) {
-        let column = columns.remove(at: index)
-        guard random.chance(30) else { return alter("DROP COLUMN \(column.name)", [column.number], .everybody) }
-        // The new column may have the same name.
-        let new = newColumn(&random)
-        columns.append(new)
-        alter("DROP COLUMN \(column.name), ADD COLUMN \(new.column.definition)", [column.number, new.number], .everybody)
-    }
-
-    private mutating func rename(_ index: Int, _ random: inout SeededGenerator) {
-        let name = columns[index].name
-        columns[index].column.name = newName(&random)
-        note(columns[index])
-        alter("RENAME COLUMN \(name) TO \(columns[index].name)", [columns[index].number], .binlogOutput)
-    }
-
-    private mutating func swapNames(_ first: Int, _ second: Int) {
-        let (one, two) = (columns[first], columns[second])
-        (columns[first].column.name, columns[second].column.name) = (two.column.name, one.column.name)
-        for index in [first, second] { note(columns[index]) }
-        alter(
-            "RENAME COLUMN \(one.name) TO \(two.name), RENAME COLUMN \(two.name) TO \(one.name)", [one.number, two.number], .binlogOutput)
-    }
-
-    /// Defines a column again, sometimes at another place.
-    private mutating func redefine(_ index: Int, as column: RandomColumn, _ random: inout SeededGenerator) {
-        var new = columns.remove(at: index)
-        new.column = column
-        let (text, place) = place(&random)
-        columns.insert(new, at: text.isEmpty ? index : place)
-        alter("MODIFY COLUMN \(column.definition)\(text)", [new.number], .everybody)
-    }
-
-    private mutating func convert(_ random: inout SeededGenerator) {
-        alter("CONVERT TO CHARACTER SET \(random.pick(["utf8mb4", "latin1", "utf8mb3"]))", columns.map(\.number), .everybody)
-    }
-
-    private mutating func renameTable() {
-        let formerName = table
-        isRenamed = true
-        let text = "RENAME TABLE \(formerName) TO \(table)"
-        alterations.append(Alteration(text: text, columns: [], reach: .binlogOutput))
-        statements.append("\(text);")
-    }
-
-    // MARK: - Rows
-
-    /// Shows each row on a line: the table's number, the key and all else that is in it.
-    var dump: String {
-        let values = ordinary.map { ", IFNULL(\($0.column.shown), 'NULL')" }.joined()
-        return "SELECT CONCAT_WS(',', \(number), k\(values)) FROM \(table);"
-    }
-
-    /// The rows of ``dump`` that differ from their twins; nil if there are none.
-    ///
-    /// - Parameter rows: by their keys.
-    func difference(in rows: [Int: String]) -> String? {
-        let keys = Set(rows.keys.map { $0 % Self.twinDistance })
-        let lines = keys.sorted().compactMap { key -> String? in
-            let (row, twin) = (rows[key], rows[key + Self.twinDistance])
-            return row == twin ? nil : "row \(key)\nexpected: \(twin ?? "none")\nfound:    \(row ?? "none")"
-        }
-        return lines.isEmpty ? nil : lines.joined(separator: "\n")
-    }
-
-    // MARK: - Refusals
-
-    /// Whether an alteration may keep the changes from being undone.
-    func mayBeRefused(byName: Bool) -> Bool {
-        let reach = alterations.map(\.reach).max() ?? .nobody
-        return byName ? reach == .everybody || !isFull : reach > .nobody
-    }
-
-    /// Whether a refusal names a statement that altered this table. If it names a column too, the statement must have altered that column.
-    func explains(_ reason: String, in database: String) -> Bool {
-        let named = alterations.filter { reason.contains(": \($0.excerpt) (") }
-        guard let end = formerNames.lazy.compactMap({ reason.firstRange(of: "` of `\(database)`.`\($0)`") }).first, reason.hasPrefix("`")
-        else { return !named.isEmpty }
-        let column = String(reason[reason.index(after: reason.startIndex)..<end.lowerBound])
-        let numbers = namesakes[column, default: column == "k" ? [0] : []]
-        // Without names and a schema, a refusal has only the column's number. A column also moves if another one is added, moved or dropped.
-        if column.hasPrefix("@") || reason.contains(" has another position today") { return !named.isEmpty }
-        return named.contains { !$0.columns.isDisjoint(with: numbers) }
     }
 }

@@ -1,56 +1,39 @@
-import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// Changes of random tables that were altered since. `KINGBUS_SEED=N` runs the ten tables of one batch and prints what is done to them;
-    /// `KINGBUS_LONG=1` runs more than two thousand tables, from the batch `KINGBUS_FIRST_SEED` on.
+    /// Changes of random tables that were altered since. A seed has ten tables. ``RandomRun`` explains how to choose seeds and servers.
     @Suite("Random flashback of altered tables", .serialized) struct AlteredFlashback {
-        private static let environment = ProcessInfo.processInfo.environment
-        private static let seed = environment["KINGBUS_SEED"].flatMap { UInt64($0) }
-        private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
-        private static let count = UInt64(isLongRun ? 210 : 10)
-        /// After this many failed batches, the server's other batches are skipped.
-        private static let maxFailures = 20
-
         @Test("changes of tables that were altered since are undone exactly, or refused for a statement that is in their way")
-        func altered() async throws {
-            let began = ContinuousClock.now
-            async let even = Self.run(.mysql)
-            let odd = try await Self.run(.mariadb)
-            var all = try await even
-            let parts = [("MySQL", all), ("MariaDB", odd)]
-            all += odd
-            print("random flashback of altered tables: from batch \(Self.seed ?? Self.first) on, in \(ContinuousClock.now - began)")
-            for (name, tally) in [("both", all)] + parts where tally.count > 0 { print("\(name): \(tally.text)") }
-            guard Self.seed == nil else { return }
-            for way in AlteredBatch.Way.allCases { #expect((all.exact[way] ?? 0) > 0, "\(way.rawValue)") }
-            #expect(all.refusedCount > 0 && all.unreadable * 4 < all.count)
+        func basicMix() async throws {
+            let measured = [TestedServer.mysql(.newest), .mariadb]
+            let tallies = try await Self.run(.basic) { measured.contains($0) ? 5 : 0 }
+            guard RandomRun.isBroad else { return }
+            let tally = tallies.filter { measured.contains($0.key) }.total
+            print("the newest MySQL and MariaDB: \(tally.summary)")
+            #expect(tally.exactCount * 100 >= tally.count * 75)
         }
 
-        /// Even seeds are MySQL's, odd ones MariaDB's.
-        private static func run(_ kind: ScriptedServer.Kind) async throws -> AlteredTally {
-            var tally = AlteredTally()
-            let seeds = (seed.map { $0...$0 } ?? first...first + count - 1).filter { ($0 % 2 == 0) == (kind == .mysql) }
-            guard !seeds.isEmpty else { return tally }
-            let server = try await ScriptedServer.start(kind, options: RandomFlashback.options)
-            var failures = 0
-            for seed in seeds {
-                let batch = try AlteredBatch(seed: seed, on: server)
-                if Self.seed != nil { print(batch.script) }
-                do {
-                    let found = try await batch.run()
-                    for text in found.wrong { Issue.record("KINGBUS_SEED=\(seed) on \(kind): \(text)") }
-                    failures += found.wrong.isEmpty ? 0 : 1
-                    tally += found
-                } catch {
-                    Issue.record("KINGBUS_SEED=\(seed) on \(kind): \(error)")
-                    failures += 1
-                }
-                guard failures < maxFailures else { break }
-                // Dropping them takes long, and so does a schema of thousands of tables.
-                if isLongRun { try await server.run(batch.drop) }
+        /// - Parameter seeds: how many a server has in the ordinary run.
+        private static func run(
+            _ mix: AlteredCase.Mix, seeds: @escaping @Sendable (TestedServer) -> Int
+        ) async throws -> [TestedServer: AlteredTally] {
+            let hasPerconaToolkit = mix == .wide ? await PerconaToolkit.isAvailable : false
+            let run = RandomRun(
+                filter: "AlteredFlashback/\(mix)Mix", casesPerSeed: AlteredBatch.caseCount, ordinarySeeds: seeds,
+                variesLetterCase: mix == .wide)
+            let tallies = try await run.run { (seed, site, tally: inout AlteredTally) in
+                let batch = try AlteredBatch(seed: seed, mix: mix, at: site, hasPerconaToolkit: hasPerconaToolkit)
+                if RandomRun.isOfOneSeed { print(batch.script) }
+                try await site.server.dropping(batch.drop) { try await batch.run(counting: &tally) }
             }
-            return tally
+            let total = tallies.total
+            print("all servers: \(total.text)\n\(total.details)")
+            guard RandomRun.isUsual else { return tallies }
+            #expect(total.refusedCount > 0 && total.exactCount * 3 > total.count)
+            if RandomRun.isBroad {
+                for way in AlteredBatch.Way.allCases { #expect(total[way].exactCount > 0, "\(way.rawValue)") }
+            }
+            return tallies
         }
     }
 }

@@ -1,43 +1,62 @@
 /// Counts the altered tables whose changes were undone or refused.
-struct AlteredTally {
-    /// The reasons of refusals, without names.
-    private static let reasons = [
-        " does not name the columns", " does not show which columns", " still exists: ", " is gone: ", " has changed since then, ",
-        " has another position today", " was added, and new rows get another value in it", " does not accept NULL today",
-        " today, which only sql output takes into account",
-    ]
-
-    /// Tables with other columns than the test expects, because the server refused a statement.
-    var unreadable = 0
-    /// Wrong results, with the statements that lead to them.
-    var wrong: [String] = []
-    private(set) var exact: [AlteredBatch.Way: Int] = [:]
-    private(set) var refused: [AlteredBatch.Way: [String: Int]] = [:]
-
-    var exactCount: Int { exact.values.reduce(0, +) }
-    var refusedCount: Int { refused.values.reduce(0) { $0 + $1.values.reduce(0, +) } }
-    var count: Int { exactCount + refusedCount + unreadable }
-
-    mutating func noteExact(_ way: AlteredBatch.Way) { exact[way, default: 0] += 1 }
-
-    mutating func noteRefused(_ way: AlteredBatch.Way, _ reason: String) {
-        let kind = Self.reasons.first { reason.contains($0) } ?? reason
-        refused[way, default: [:]][kind, default: 0] += 1
+struct AlteredTally: RandomRunTally {
+    enum Outcome: Equatable {
+        case exact
+        /// With the reason.
+        case refused(String)
+        /// With what is wrong.
+        case wrong(String)
     }
 
-    static func += (tally: inout AlteredTally, other: AlteredTally) {
-        tally.unreadable += other.unreadable
-        tally.wrong += other.wrong
-        tally.exact.merge(other.exact, uniquingKeysWith: +)
-        tally.refused.merge(other.refused) { $0.merging($1, uniquingKeysWith: +) }
+    private struct Entry {
+        let outcome: Outcome
+        let way: AlteredBatch.Way
+        let traits: Set<AlteredCase.Trait>
+    }
+
+    private var entries: [Entry] = []
+
+    var count: Int { entries.count }
+    var exactCount: Int { entries.count { $0.outcome == .exact } }
+    var refusedCount: Int { reasons.count }
+    private var reasons: [String] { entries.compactMap { if case .refused(let reason) = $0.outcome { reason } else { nil } } }
+
+    mutating func note(_ outcome: Outcome, _ way: AlteredBatch.Way, traits: Set<AlteredCase.Trait>) {
+        entries.append(Entry(outcome: outcome, way: way, traits: traits))
+    }
+
+    static func += (tally: inout AlteredTally, other: AlteredTally) { tally.entries += other.entries }
+
+    /// The part of the tables that were undone in one way.
+    subscript(way: AlteredBatch.Way) -> AlteredTally { part { $0.way == way } }
+    /// The part of the tables that have a trait.
+    subscript(trait: AlteredCase.Trait) -> AlteredTally { part { $0.traits.contains(trait) } }
+
+    private func part(_ isIncluded: (Entry) -> Bool) -> AlteredTally {
+        var part = self
+        part.entries = entries.filter(isIncluded)
+        return part
+    }
+
+    var summary: String {
+        "\(count) tables, \(exactCount) undone exactly (\(exactCount * 100 / max(count, 1)) %), \(refusedCount) refused, "
+            + "\(count - exactCount - refusedCount) wrong"
     }
 
     var text: String {
-        var lines = ["\(count) tables: \(exactCount) undone exactly, \(refusedCount) refused, \(unreadable) not compared"]
-        for way in AlteredBatch.Way.allCases {
-            let refusals = (refused[way] ?? [:]).sorted { $0.key < $1.key }.map { "\($0.value) ×\($0.key)…" }
-            lines.append("  \(way.rawValue): \(exact[way] ?? 0) exactly; refused: \(refusals.joined(separator: "; "))")
+        let ways = AlteredBatch.Way.allCases.map { ($0.rawValue, self[$0]) }
+        return ([summary] + ways.filter { $1.count > 0 }.map { "  \($0): \($1.summary)" }).joined(separator: "\n")
+    }
+
+    /// The counts for each trait, and for each kind of refusal.
+    var details: String {
+        let traits = AlteredCase.Trait.allCases.filter { self[$0].count > 0 }.map { "  \($0.rawValue): \(self[$0].summary)" }
+        // A kind is the beginning of a reason, without its names and values.
+        let kinds = reasons.map { reason in
+            reason.replacing("b`c", with: "").replacing(/(?s)the value .* in (the|a) row( with \S+)?/, with: "a value")
+                .replacing(/`[^`]*`(\.`[^`]*`)?|mysql:\S+/, with: "…").replacing(/(?s): .*/, with: "")
         }
-        return lines.joined(separator: "\n")
+        let counts = Dictionary(kinds.map { ($0, 1) }, uniquingKeysWith: +).sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+        return (traits + counts.prefix(12).map { "  refused \($0.value) times: \($0.key)" }).joined(separator: "\n")
     }
 }

@@ -1,6 +1,7 @@
 import Foundation
 
-/// Runs one random case on a server: changes the tables, undoes and redoes the changes, and undoes them with SQL. Compares all rows after each step.
+/// Runs one random case on a server: changes the tables, undoes and redoes the changes, and undoes them with SQL or `--apply`.
+/// Compares all rows after each step.
 struct RandomCaseRun {
     let test: RandomCase
     let server: ScriptedServer
@@ -12,11 +13,6 @@ struct RandomCaseRun {
         folder = try TemporaryFolder("case")
     }
 
-    /// A wrong result.
-    struct Wrong: Error, CustomStringConvertible {
-        let description: String
-    }
-
     /// Settings that a user's session may have when the output is applied.
     private static let hostileSession = [
         "--default-character-set=gbk",
@@ -25,7 +21,6 @@ struct RandomCaseRun {
 
     func run() async throws -> RandomTally {
         var tally = RandomTally()
-        tally.cases = 1
         let (before, after, binlog) = try await change()
         if before != after { tally.changed = 1 }
         if try await write(.binlog, from: binlog, to: "undo", into: &tally) {
@@ -36,22 +31,26 @@ struct RandomCaseRun {
             try await expect(after, from: try await applyBinlog("redo"), "redone by binlog output")
             let (changes, again) = (try await RowChangeList(of: binlog), try await RowChangeList(of: folder.file("redo")))
             guard changes == again else {
-                throw Wrong(description: "not the same changes once undone twice: \(changes.difference(from: again))")
+                throw WrongResult(description: "not the same changes once undone twice: \(changes.difference(from: again))")
             }
             tally.noteExact(.redone)
         }
-        if try await write(.sql, from: binlog, to: "undo.sql", into: &tally) {
-            let warnings = test.hazards.intersection(RandomHazard.warned)
+        if test.way == .apply {
+            guard try await flashback(.apply, ["--apply", server.url, binlog], into: &tally) else { return tally }
+            try await expect(before, from: try await apply(try folder.write("", to: "nothing.sql")), "undone by --apply")
+            tally.noteExact(.apply)
+        } else if try await write(test.way, from: binlog, to: "undo.sql", into: &tally) {
+            let warnings = test.way.hasSchema ? [] : test.hazards.intersection(RandomHazard.warned)
             let script = try String(contentsOfFile: folder.file("undo.sql"), encoding: .utf8)
             for warning in warnings {
                 guard script.prefix(1000).contains(warning.rawValue) else {
-                    throw Wrong(description: "the head of the SQL does not warn: \(warning.rawValue)")
+                    throw WrongResult(description: "the head of the SQL does not warn: \(warning.rawValue)")
                 }
                 tally.noteWarned(warning)
             }
             if warnings.isEmpty, !test.hazards.contains(.history) {
-                try await expect(before, from: try await apply(folder.file("undo.sql")), "undone by SQL")
-                tally.noteExact(.sql)
+                try await expect(before, from: try await apply(folder.file("undo.sql")), "undone by \(test.way.rawValue)")
+                tally.noteExact(test.way)
             }
         }
         return tally
@@ -70,7 +69,7 @@ struct RandomCaseRun {
         guard let before = parts[.before], let after = parts[.after], parts[.tables]?.count == test.tableCount,
             let binlog = parts[.file]?.first?.split(separator: "\t").first
         else {
-            throw Wrong(description: "the case could not be made:\n\(result.errors)\n\(result.text)")
+            throw WrongResult(description: "the case could not be made:\n\(result.errors)\n\(result.text)")
         }
         return (before.sorted(), after.sorted(), server.path(ofBinlog: String(binlog)))
     }
@@ -88,14 +87,14 @@ struct RandomCaseRun {
         try file.write(contentsOf: Data("\n\(test.dump)\n".utf8))
         try file.close()
         let result = try await server.output(of: script, options: ["--binary-mode"] + Self.hostileSession)
-        guard result.status == .code(0) else { throw Wrong(description: "\(script) is refused by the server: \(result.errors)") }
+        guard result.status == .code(0) else { throw WrongResult(description: "\(script) is refused by the server: \(result.errors)") }
         return result.text.split(separator: "\n").map(String.init).sorted()
     }
 
     private func expect(_ expected: [String], from found: [String], _ what: String) async throws {
         guard expected != found else { return }
         let (lacking, surplus) = (Set(expected).subtracting(found).sorted(), Set(found).subtracting(expected).sorted())
-        throw Wrong(
+        throw WrongResult(
             description: "not as it was, \(what):\nmissing\n\(lacking.joined(separator: "\n"))\nextra\n\(surplus.joined(separator: "\n"))"
         )
     }
@@ -106,45 +105,33 @@ struct RandomCaseRun {
     private func write(
         _ way: RandomTally.Way, from binlog: String, to name: String, into tally: inout RandomTally
     ) async throws -> Bool {
-        let result = try await Command.run(
-            Repository.program("flashback"), ["--output", way == .sql ? "sql" : "binlog", "-o", folder.file(name), binlog])
+        let options = way.hasSchema ? ["--schema", server.url] : ["--output", way == .sql ? "sql" : "binlog"]
+        return try await flashback(way, options + ["-o", folder.file(name), binlog], into: &tally)
+    }
+
+    /// Returns false if flashback refuses, and throws if the case has no reason for that.
+    ///
+    /// - Parameter arguments: the last one is the binlog.
+    private func flashback(_ way: RandomTally.Way, _ arguments: [String], into tally: inout RandomTally) async throws -> Bool {
+        let result = try await Command.flashback(arguments)
         if result.status == .code(0) { return true }
         // Warnings name a place, too, but do not begin with it.
-        let reasons = result.errors.split(separator: "\n").filter { $0.hasPrefix("flashback: \(binlog) at byte ") }
+        let place = "flashback: \(arguments.last ?? "") at byte "
+        let reasons = result.errors.split(separator: "\n").filter { $0.hasPrefix(place) || $0.contains(RandomHazard.engine.rawValue) }
         guard !reasons.isEmpty, [.code(3), .code(4)].contains(result.status) else {
-            throw Wrong(description: "flashback (\(way.rawValue)) ended with \(result.status): \(result.errors)")
+            throw WrongResult(description: "flashback (\(way.rawValue)) ended with \(result.status): \(result.errors)")
         }
         let hazards = try reasons.map { reason in
-            guard let hazard = RandomHazard(reason: reason), test.hazards.contains(hazard), way == .sql || hazard != .names else {
-                throw Wrong(description: "refused (\(way.rawValue)) for a reason that the case does not have: \(reason)")
+            guard let hazard = RandomHazard(reason: reason), test.hazards.contains(hazard), hazard.hinders(way) else {
+                throw WrongResult(description: "refused (\(way.rawValue)) for a reason that the case does not have: \(reason)")
             }
             return hazard
         }
-        let isOpen = hazards.allSatisfy { [.names, .cascade, .history].contains($0) }
+        let isOpen = !way.hasSchema && hazards.allSatisfy { [.names, .cascade, .history].contains($0) }
         guard result.status == .code(isOpen ? 4 : 3) else {
-            throw Wrong(description: "ended with \(result.status): \(result.errors)")
+            throw WrongResult(description: "ended with \(result.status): \(result.errors)")
         }
         tally.noteRefused(way, hazards[0])
         return false
     }
-}
-
-extension ScriptedServer {
-    /// Runs a script and returns what the client prints, whatever its exit status.
-    func output(of path: String, options: [String]) async throws -> CommandResult {
-        try await Command.run(
-            client, clientOptions + ["--batch", "--skip-column-names"] + options, environment: ["MYSQL_PWD": nil], input: path)
-    }
-
-    /// Turns a binlog file into what the client takes.
-    func decode(_ binlog: String, to path: String) async throws {
-        switch kind {
-        case .mysql: try await Mysqlbinlog.decode([binlog], options: ["--verify-binlog-checksum"], output: path)
-        case .mariadb:
-            try await Command.succeed(
-                try await MariaDBServer.program("mariadb-binlog"), ["--verify-binlog-checksum", binlog], output: path)
-        }
-    }
-
-    func path(ofBinlog name: String) -> String { "\(data)/\(name)" }
 }

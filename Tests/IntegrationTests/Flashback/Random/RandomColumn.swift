@@ -31,6 +31,8 @@ struct RandomColumn {
     var attributes = ""
     /// The expression of a generated column.
     var generation: String?
+    /// SQL expressions that are most of its values, if there are any.
+    var favourites: [String] = []
 
     var definition: String {
         let made = generation.map { " AS \($0)" } ?? (isNullable ? " NULL" : " NOT NULL")
@@ -70,6 +72,7 @@ struct RandomColumn {
     /// A random value, as an SQL literal.
     func value(_ random: inout SeededGenerator) -> String {
         if isNullable, random.chance(20) { return "NULL" }
+        if !favourites.isEmpty, random.chance(80) { return random.pick(favourites) }
         switch family {
         case .integer(let bits, let isUnsigned): return Self.integer(bits, isUnsigned, &random)
         case .decimal(let digits, let scale, let isUnsigned): return Self.decimal(digits, scale, isUnsigned, &random)

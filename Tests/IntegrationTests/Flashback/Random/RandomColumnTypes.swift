@@ -11,7 +11,7 @@ extension RandomColumn {
     /// A column of any type that the server knows.
     ///
     /// - Parameter isPartitioned: whether its table is partitioned. MySQL allows no geometries there.
-    static func make(_ name: String, on kind: ScriptedServer.Kind, isPartitioned: Bool, _ random: inout SeededGenerator) -> RandomColumn {
+    static func make(_ name: String, on server: TestedServer, isPartitioned: Bool, _ random: inout SeededGenerator) -> RandomColumn {
         var column: RandomColumn
         switch Int.random(in: 0..<20, using: &random) {
         case 0...2: column = integer(name, &random)
@@ -26,17 +26,17 @@ extension RandomColumn {
             let (family, type) = random.pick([(Family.year, "YEAR"), (.date, "DATE")])
             column = RandomColumn(name: name, family: family, type: type)
         case 7, 8: column = temporal(name, &random)
-        case 9...12: column = text(name, on: kind, &random)
-        case 13, 14: column = bytes(name, on: kind, &random)
+        case 9...12: column = text(name, on: server, &random)
+        case 13, 14: column = bytes(name, on: server, &random)
         case 15: column = labelled(name, &random)
         case 16, 17: column = RandomColumn(name: name, family: .json, type: "JSON")
         case 18 where !isPartitioned:
             let shape = random.pick(["GEOMETRY", "POINT", "LINESTRING", "POLYGON", "MULTIPOINT", "GEOMETRYCOLLECTION"])
             column = RandomColumn(name: name, family: .geometry(shape), type: shape)
         default:
-            if kind == .mysql, !MySQLRelease.default.hasVectors {
-                column = bytes(name, on: kind, &random)
-            } else if kind == .mysql {
+            if server.release?.hasVectors == false {
+                column = bytes(name, on: server, &random)
+            } else if server.isMySQL {
                 let count = random.pick([1, 3, 16])
                 column = RandomColumn(name: name, family: .vector(count), type: "VECTOR(\(count))")
             } else {
@@ -45,22 +45,22 @@ extension RandomColumn {
             }
         }
         column.isNullable = random.chance(60)
-        column.addAttributes(on: kind, &random)
+        column.addAttributes(on: server, &random)
         return column
     }
 
     /// Another column of the same kind: of another length, another charset, or with another list of values.
-    func related(on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) -> RandomColumn {
+    func related(on server: TestedServer, _ random: inout SeededGenerator) -> RandomColumn {
         var column: RandomColumn
         switch family {
         case .integer: column = Self.integer(name, &random)
         case .decimal: column = Self.decimal(name, &random)
         case .temporal: column = Self.temporal(name, &random)
         case .text:
-            column = Self.text(name, on: kind, &random)
+            column = Self.text(name, on: server, &random)
             // Few charsets have every character of another one.
             if random.chance(60) { column.type = column.type.prefix { $0 != " " } + " CHARACTER SET utf8mb4" }
-        case .bytes: column = Self.bytes(name, on: kind, &random)
+        case .bytes: column = Self.bytes(name, on: server, &random)
         case .enumeration, .set: column = relabelled(&random)
         default: column = self
         }
@@ -81,18 +81,19 @@ extension RandomColumn {
         return column
     }
 
-    private mutating func addAttributes(on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    private mutating func addAttributes(on server: TestedServer, _ random: inout SeededGenerator) {
         switch family {
         case .temporal("DATETIME", let fraction) where random.chance(30), .temporal("TIMESTAMP", let fraction) where random.chance(50):
             let now = "CURRENT_TIMESTAMP\(fraction > 0 ? "(\(fraction))" : "")"
             attributes = " DEFAULT \(now)" + (random.chance(50) ? " ON UPDATE \(now)" : "")
         case .integer where random.chance(40): attributes = " DEFAULT 7"
+        case .text where server.isMySQL57, .bytes where server.isMySQL57: break
         // MariaDB stores a default with a quote in a form that it cannot read.
-        case .text where random.chance(30): attributes = kind == .mysql ? " DEFAULT (_utf8mb4 'd''e')" : " DEFAULT 'd'"
+        case .text where random.chance(30): attributes = server.isMySQL ? " DEFAULT (_utf8mb4 'd''e')" : " DEFAULT 'd'"
         case .bytes where random.chance(30): attributes = " DEFAULT (x'41')"
         default: break
         }
-        if isNullable, random.chance(10) { attributes += " INVISIBLE" }
+        if isNullable, random.chance(10), !server.isMySQL57 { attributes += " INVISIBLE" }
     }
 
     private static func integer(_ name: String, _ random: inout SeededGenerator) -> RandomColumn {
@@ -116,10 +117,12 @@ extension RandomColumn {
         return RandomColumn(name: name, family: .temporal(kind, fraction: fraction), type: "\(kind)(\(fraction))")
     }
 
-    private static func text(_ name: String, on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) -> RandomColumn {
+    private static func text(_ name: String, on server: TestedServer, _ random: inout SeededGenerator) -> RandomColumn {
         var charset = random.pick(charsets)
-        if kind == .mysql, random.chance(10) { charset = random.pick(["gb18030", "utf8mb4 COLLATE utf8mb4_0900_ai_ci"]) }
-        let isCompressed = kind == .mariadb && random.chance(10)
+        if server.isMySQL, random.chance(10) {
+            charset = random.pick(["gb18030", "utf8mb4 COLLATE utf8mb4_\(server.isMySQL57 ? "unicode_520" : "0900_ai")_ci"])
+        }
+        let isCompressed = server == .mariadb && random.chance(10)
         let (type, characters) = random.pick([
             ("CHAR(1)", 1), ("CHAR(20)", 20), ("CHAR(100)", 100), ("VARCHAR(5)", 5), ("VARCHAR(63)", 63), ("VARCHAR(300)", 300),
             ("TINYTEXT", 20), ("TEXT", 300), ("MEDIUMTEXT", 400), ("LONGTEXT", 400),
@@ -130,8 +133,8 @@ extension RandomColumn {
             type: type + (isCompressed && isLong ? " COMPRESSED" : "") + " CHARACTER SET \(charset)")
     }
 
-    private static func bytes(_ name: String, on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) -> RandomColumn {
-        let isCompressed = kind == .mariadb && random.chance(10)
+    private static func bytes(_ name: String, on server: TestedServer, _ random: inout SeededGenerator) -> RandomColumn {
+        let isCompressed = server == .mariadb && random.chance(10)
         let (type, count) = random.pick([
             ("BINARY(1)", 1), ("BINARY(8)", 8), ("BINARY(255)", 255), ("VARBINARY(20)", 20), ("VARBINARY(300)", 300), ("TINYBLOB", 255),
             ("BLOB", 400), ("MEDIUMBLOB", 400), ("LONGBLOB", 400),

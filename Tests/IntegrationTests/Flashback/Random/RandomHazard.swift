@@ -9,20 +9,34 @@ enum RandomHazard: String, CaseIterable {
     case names = "the binlog does not name the columns of "
     /// A foreign key may have changed rows that are not in the binlog.
     case cascade = "a foreign key may have changed it as well"
-    /// SQL fires triggers again: it has a warning, and is not refused.
+    /// SQL fires triggers again. Without a schema it has a warning, and is not refused.
     case trigger = "fire again, although the rows already hold their effects"
-    /// SQL names generated columns, which MySQL refuses: it has a warning, and is not refused.
+    /// Without a schema, SQL names generated columns, which MySQL refuses: it has a warning, and is not refused.
     case generated = "columns are generated"
 
     /// SQL cannot reach the old rows of MariaDB's versioned tables.
     case history = "sql cannot change the rows of its"
 
-    /// The head of the SQL warns of these, and its result is not compared.
+    /// `--apply` needs tables with transactions.
+    case engine = "which cannot roll changes back"
+
+    /// Without a schema, the head of the SQL warns of these, and its result is not compared.
     static let warned: Set<RandomHazard> = [.trigger, .generated]
 
     /// The hazard that a refusal's reason names; nil if it names none of these.
     init?(reason: some StringProtocol) {
-        guard let hazard = Self.allCases.first(where: { !Self.warned.contains($0) && reason.contains($0.rawValue) }) else { return nil }
+        guard let hazard = Self.allCases.first(where: { reason.contains($0.rawValue) }) else { return nil }
         self = hazard
+    }
+
+    /// Whether it is a reason to refuse this way.
+    func hinders(_ way: RandomTally.Way) -> Bool {
+        switch self {
+        case .names: way == .sql
+        case .trigger: way.hasSchema
+        case .generated: false
+        case .engine: way == .apply
+        default: true
+        }
     }
 }

@@ -13,42 +13,43 @@ struct RandomSchema {
 
     private static let names = ["a", "select", "na`me", "naïve-1", "漢字", "two words", "T_9"]
 
-    init(on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    init(on server: TestedServer, _ random: inout SeededGenerator) {
         let names = Self.names.shuffled(using: &random)
         for index in 0..<Int.random(in: 1...3, using: &random) {
-            tables.append(RandomTable(names[index], on: kind, &random))
+            tables.append(RandomTable(names[index], on: server, &random))
         }
-        addForeignKeys(on: kind, &random)
-        if random.chance(25) { addTriggers(on: kind, &random) }
+        addForeignKeys(on: server, &random)
+        if random.chance(25) { addTriggers(on: server, &random) }
+        if hasMyISAM { hazards.insert(.engine) }
         if tables.contains(where: \.isVersioned) { hazards.insert(.history) }
-        if kind == .mysql, tables.contains(where: { $0.columns.contains { $0.generation != nil } }) { hazards.insert(.generated) }
+        if server.isMySQL, tables.contains(where: { $0.columns.contains { $0.generation != nil } }) { hazards.insert(.generated) }
     }
 
     var canHaveInvisibleKeys: Bool { tables.allSatisfy(\.canHaveInvisibleKey) }
 
     /// Tables whose checksum depends only on their rows.
-    func summed(on kind: ScriptedServer.Kind) -> [String] { tables.filter { $0.hasChecksum(on: kind) }.map(\.name) }
+    func summed(on server: TestedServer) -> [String] { tables.filter { $0.hasChecksum(on: server) }.map(\.name) }
 
     // MARK: - Foreign keys
 
-    private mutating func addForeignKeys(on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    private mutating func addForeignKeys(on server: TestedServer, _ random: inout SeededGenerator) {
         for child in tables.indices where random.chance(50) {
             let parents = tables.indices.filter { $0 <= child && tables[$0].canBeReferenced }
             guard tables[child].canRefer, !parents.isEmpty else { continue }
             let parent = random.pick(parents)
             // MariaDB's binlog does not show the changes of a table's foreign key to itself.
             // That of MySQL before 9.6 shows none, so flashback without a schema can only warn.
-            let isHidden = kind == .mariadb ? parent == child : !MySQLRelease.default.logsCascades
+            let isHidden = server.release.map { !$0.logsCascades } ?? (parent == child)
             let actions = isHidden ? ["RESTRICT"] : ["RESTRICT", "CASCADE", "SET NULL", "NO ACTION"]
             let (onDelete, onUpdate) = (random.pick(actions), random.pick(parent == child ? ["RESTRICT", "NO ACTION"] : actions))
             tables[child].addForeignKey(to: tables[parent].name, onDelete: onDelete, onUpdate: onUpdate)
-            if kind == .mariadb, !Set([onDelete, onUpdate]).isDisjoint(with: ["CASCADE", "SET NULL"]) { hazards.insert(.cascade) }
+            if server == .mariadb, !Set([onDelete, onUpdate]).isDisjoint(with: ["CASCADE", "SET NULL"]) { hazards.insert(.cascade) }
         }
     }
 
     // MARK: - Triggers
 
-    private mutating func addTriggers(on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    private mutating func addTriggers(on server: TestedServer, _ random: inout SeededGenerator) {
         for number in 0..<Int.random(in: 1...2, using: &random) {
             let table = random.pick(tables)
             let event = random.pick(["INSERT", "UPDATE", "DELETE"])
@@ -66,7 +67,7 @@ struct RandomSchema {
             triggers.append("CREATE TRIGGER tr\(number) \(time) \(event) ON \(table.name.quotedName) FOR EACH ROW \(body);")
             hazards.insert(.trigger)
             // MariaDB maps tables that a trigger may write to, as it does for foreign keys.
-            if kind == .mariadb { hazards.insert(.cascade) }
+            if server == .mariadb { hazards.insert(.cascade) }
         }
     }
 }

@@ -3,7 +3,7 @@ import TestSupport
 /// A random table. Its column `k` is a small integer that statements choose rows by.
 struct RandomTable {
     enum Key: CaseIterable {
-        case none, single, composite, prefix, uniqueWithNulls, automatic
+        case none, single, composite, prefix, uniqueWithNulls, automatic, bytes
     }
 
     let name: String
@@ -15,6 +15,8 @@ struct RandomTable {
     /// Whether the table may get MySQL's invisible primary key. A partitioned table gets none, and with a functional key too, MySQL cannot
     /// replay its own row events.
     var canHaveInvisibleKey: Bool { partitions.isEmpty && !keys.contains { $0.hasPrefix("KEY ((") } }
+    /// Whether MariaDB keeps a hidden column with the hash of a unique key.
+    private var hasHashKey = false
     private var hasForeignKey = false
     private var refersToItself = false
     /// Whether MariaDB keeps the old versions of rows.
@@ -29,7 +31,7 @@ struct RandomTable {
     var ordinary: [RandomColumn] { columns.filter { $0.generation == nil } }
 
     /// Whether statements may use ON DUPLICATE KEY UPDATE. It can crash MySQL 9.7.4 if the table has a foreign key to itself.
-    func takesUpserts(on kind: ScriptedServer.Kind) -> Bool { !refersToItself || kind == .mariadb }
+    func takesUpserts(on server: TestedServer) -> Bool { !refersToItself || server == .mariadb }
 
     /// Whether LOAD DATA of `k` alone gives the other columns valid values. A geometry that cannot be NULL gets an invalid one.
     var canBeLoaded: Bool {
@@ -42,18 +44,19 @@ struct RandomTable {
     }
 
     /// Whether CHECKSUM TABLE depends only on the rows. MariaDB also counts hidden bytes of a generated column that is NULL, and MySQL those of
-    /// a multi-valued index, which change.
-    func hasChecksum(on kind: ScriptedServer.Kind) -> Bool {
-        kind == .mysql ? !keys.contains { $0.contains("ARRAY") } : columns.allSatisfy { $0.generation == nil }
+    /// a multi-valued index, which change. MySQL 5.7 counts the addresses of JSON values.
+    func hasChecksum(on server: TestedServer) -> Bool {
+        if server.isMySQL57 { return columns.allSatisfy { $0.type != "JSON" } }
+        return server.isMySQL ? !keys.contains { $0.contains("ARRAY") } : !hasHashKey && columns.allSatisfy { $0.generation == nil }
     }
 
     /// Whether a statement may give `k` of one row to the next. If rows have no key without NULLs, MySQL replays the rows of an event in
     /// another order (HASH_SCAN) and finds duplicates.
-    func canShiftKey(on kind: ScriptedServer.Kind) -> Bool { key != .uniqueWithNulls || kind == .mariadb }
+    func canShiftKey(on server: TestedServer) -> Bool { key != .uniqueWithNulls || server == .mariadb }
 
     private static let names = ["a", "b`c", "select", "é", "x y", "漢", "Z", "m-n", "q?", "%s"]
 
-    init(_ name: String, on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    init(_ name: String, on server: TestedServer, _ random: inout SeededGenerator) {
         self.name = name
         key = random.pick(Key.allCases)
         let isPartitioned = random.chance(20) && [.none, .single, .composite].contains(key)
@@ -65,15 +68,18 @@ struct RandomTable {
         let names = Self.names.shuffled(using: &random)
         let count = Int.random(in: 1...7, using: &random)
         for index in 0..<count {
-            columns.append(.make(names[index], on: kind, isPartitioned: isPartitioned, &random))
+            let name = names[index]
+            let isDelicate = random.chance(15)
+            columns.append(
+                isDelicate ? .delicate(name, on: server, &random) : .make(name, on: server, isPartitioned: isPartitioned, &random))
         }
-        addKeys(on: kind, isPartitioned: isPartitioned, &random)
-        if random.chance(kind == .mysql ? 15 : 30) { addGenerated(names[count...], &random) }
-        isVersioned = kind == .mariadb && !isPartitioned && random.chance(6)
+        addKeys(on: server, isPartitioned: isPartitioned, &random)
+        if random.chance(server.isMySQL ? 15 : 30) { addGenerated(names[count...], &random) }
+        isVersioned = server == .mariadb && !isPartitioned && random.chance(6)
         if isPartitioned { partitions = Self.partitions(isNullable: k.isNullable, &random) }
     }
 
-    private mutating func addKeys(on kind: ScriptedServer.Kind, isPartitioned: Bool, _ random: inout SeededGenerator) {
+    private mutating func addKeys(on server: TestedServer, isPartitioned: Bool, _ random: inout SeededGenerator) {
         let keyable = columns.indices.dropFirst().filter { columns[$0].keyPart != nil }
         switch key {
         case .none: break
@@ -89,23 +95,30 @@ struct RandomTable {
             var parts = key == .composite ? [part, "k"] : [part]
             if case .text(let characters) = columns[other].family, !part.hasSuffix(")"), characters > 5 { parts[0] = "\(part)(4)" }
             keys.append("PRIMARY KEY (\(parts.joined(separator: ", ")))")
+        case .bytes:
+            columns.append(.binaryKey("id", &random))
+            keys.append("PRIMARY KEY (id)")
         case .uniqueWithNulls: keys.append("UNIQUE KEY (k\(keyable.last.flatMap { columns[$0].keyPart }.map { ", \($0)" } ?? ""))")
         }
         if random.chance(30), let other = keyable.last.flatMap({ columns[$0].keyPart }) { keys.append("KEY (\(other))") }
-        if engine == "InnoDB", !isPartitioned { addRareKeys(on: kind, &random) }
+        if engine == "InnoDB", !isPartitioned { addRareKeys(on: server, &random) }
     }
 
     /// Adds keys for which a server keeps hidden columns.
-    private mutating func addRareKeys(on kind: ScriptedServer.Kind, _ random: inout SeededGenerator) {
+    private mutating func addRareKeys(on server: TestedServer, _ random: inout SeededGenerator) {
         let texts = columns.filter { if case .text = $0.family { $0.keyPart != nil && $0.type.contains("SET utf8mb4") } else { false } }
         if let text = texts.first, random.chance(4) {
             keys.append("FULLTEXT KEY (\(text.name.quotedName))")
         }
-        guard kind == .mysql, key != .automatic else { return }
+        if server == .mariadb, key != .automatic, let text = texts.last, random.chance(40) {
+            keys.append("UNIQUE KEY (\(text.name.quotedName)) USING HASH")
+            hasHashKey = true
+        }
+        guard server.isMySQL8, key != .automatic else { return }
         if random.chance(15) { keys.append("KEY ((k * 2))") }
         if random.chance(15), let json = columns.first(where: { $0.type == "JSON" }) {
             // In a session with another charset, MySQL 8.0 and 8.4 cannot parse this key again if the name is not ASCII.
-            guard MySQLRelease.default == .newest || json.name.allSatisfy(\.isASCII) else { return }
+            guard server == .mysql(.newest) || json.name.allSatisfy(\.isASCII) else { return }
             keys.append("KEY ((CAST(\(json.name.quotedName)->'$.k.l' AS UNSIGNED ARRAY)))")
         }
     }

@@ -1,8 +1,10 @@
 /// Counts how random cases ended.
-struct RandomTally {
+struct RandomTally: RandomRunTally {
     /// A way that changes are undone.
     enum Way: String, CaseIterable, Comparable {
-        case binlog, redone = "binlog, undone again", sql
+        case binlog, redone = "binlog, undone again", sql, sqlWithSchema = "sql with a schema", apply = "--apply"
+
+        var hasSchema: Bool { self == .sqlWithSchema || self == .apply }
 
         static func < (one: Way, other: Way) -> Bool { one.rawValue < other.rawValue }
     }
@@ -32,7 +34,7 @@ struct RandomTally {
 
     var text: String {
         var lines = [
-            "\(cases) cases, \(exactCount(.binlog)) undone exactly and \(refusedCount(.binlog)) refused; "
+            "\(cases) cases, \(exactCount(.binlog)) undone exactly, \(refusedCount(.binlog)) refused, \(cases - exactCount(.binlog) - refusedCount(.binlog)) wrong; "
                 + "in \(changed) the rows were others after than before"
         ]
         for way in Way.allCases {

@@ -6,15 +6,15 @@ struct RandomWorkload {
     private(set) var hazards: Set<RandomHazard> = []
 
     private let schema: RandomSchema
-    private let kind: ScriptedServer.Kind
+    private let server: TestedServer
     private var random: SeededGenerator
     private var isInTransaction = false
     private var hasSavepoint = false
 
     /// - Parameter data: a file with an integer on each line, which LOAD DATA reads.
-    init(_ schema: RandomSchema, on kind: ScriptedServer.Kind, data: String, _ random: inout SeededGenerator) {
+    init(_ schema: RandomSchema, on server: TestedServer, data: String, _ random: inout SeededGenerator) {
         self.schema = schema
-        self.kind = kind
+        self.server = server
         self.random = random
         addSettings()
         for _ in 0..<Int.random(in: 4...20, using: &self.random) { addStatement(data) }
@@ -46,11 +46,11 @@ struct RandomWorkload {
         }
         if random.chance(20) { statements.append("SET foreign_key_checks=0;") }
         if random.chance(10) { statements.append("SET unique_checks=0;") }
-        guard kind == .mysql else { return }
-        if random.chance(40) { statements.append("SET binlog_row_value_options=PARTIAL_JSON;") }
-        if random.chance(30) { statements.append("SET binlog_transaction_compression=ON;") }
+        guard let release = server.release else { return }
+        if random.chance(40), server.isMySQL8 { statements.append("SET binlog_row_value_options=PARTIAL_JSON;") }
+        if random.chance(30), server.isMySQL8 { statements.append("SET binlog_transaction_compression=ON;") }
         if random.chance(30) { statements.append("SET binlog_rows_query_log_events=ON;") }
-        if random.chance(30), MySQLRelease.default.hasTaggedGTIDs {
+        if random.chance(30), release.hasTaggedGTIDs {
             statements.append("SET gtid_next='AUTOMATIC:tag\(Int.random(in: 1...3, using: &random))';")
         }
     }
@@ -64,7 +64,7 @@ struct RandomWorkload {
         switch Int.random(in: 0..<20, using: &random) {
         case 0...3: statements.append(Self.insert(random.pick(["INSERT", "INSERT IGNORE"]), into: table, &random) + ";")
         case 4: statements.append(Self.insert("REPLACE", into: table, &random) + ";")
-        case 5 where table.takesUpserts(on: kind):
+        case 5 where table.takesUpserts(on: server):
             statements.append(
                 Self.insert("INSERT", into: table, &random) + " ON DUPLICATE KEY UPDATE \(assignments(table, count: 1));")
         case 6: addInsertSelect(table)
@@ -105,7 +105,7 @@ struct RandomWorkload {
 
     private mutating func addUpdate(_ table: RandomTable) {
         let name = table.name.quotedName
-        if random.chance(25), table.canShiftKey(on: kind) {
+        if random.chance(25), table.canShiftKey(on: server) {
             let step = random.pick(["1", "7", "100"])
             return statements.append("UPDATE \(name) SET k = k + \(step)\(condition()) ORDER BY k DESC;")
         }
@@ -142,8 +142,8 @@ struct RandomWorkload {
         guard one.name != two.name, let first = one.ordinary.last, let second = two.ordinary.last else { return }
         let (a, b) = (one.name.quotedName, two.name.quotedName)
         // MariaDB maps both tables, even if the statement changes only one.
-        if kind == .mariadb { hazards.insert(.cascade) }
-        if random.chance(50) || kind == .mariadb {
+        if server == .mariadb { hazards.insert(.cascade) }
+        if random.chance(50) || server == .mariadb {
             statements.append(
                 "UPDATE \(a) x, \(b) y SET x.\(first.name.quotedName) = \(Self.value(first, &random)), "
                     + "y.\(second.name.quotedName) = \(Self.value(second, &random)) WHERE x.k % 5 = y.k % 5;")
@@ -155,7 +155,7 @@ struct RandomWorkload {
     /// Adds statements that change nothing which must be undone.
     private mutating func addHarmless() {
         // MariaDB logs a rolled back transaction if it created and dropped a temporary table.
-        if kind == .mariadb, isInTransaction { hazards.insert(.rollback) }
+        if server == .mariadb, isInTransaction { hazards.insert(.rollback) }
         statements += random.pick([
             ["CREATE TEMPORARY TABLE tmp (i INT);", "INSERT INTO tmp VALUES (1), (2);", "DROP TEMPORARY TABLE tmp;"],
             ["SET time_zone='\(random.pick(["+03:00", "-11:00"]))';"],
