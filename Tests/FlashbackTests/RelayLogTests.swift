@@ -42,6 +42,15 @@ import ToolArguments
         #expect(error?.reason.contains("in the order") == true)
     }
 
+    @Test("relay logs in the wrong order are refused if their names do not show the order")
+    func renamed() throws {
+        let folder = try TemporaryFolder()
+        let later = try folder.write(Corpus.bytes("relay-mysql-9.7.4.000004"), "later")
+        let earlier = try folder.write(Corpus.bytes("relay-mysql-9.7.4.000002"), "earlier")
+        let error = #expect(throws: ToolError.self) { try Undo.rowsOnly.examine([later, earlier]) }
+        #expect(error?.reason.contains("in the order") == true)
+    }
+
     @Test("the transactions after the rest of one can be undone")
     func later() throws {
         let files = Array(Corpus.relayLogs("relay-mariadb-10.11").dropFirst())

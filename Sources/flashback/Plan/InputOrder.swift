@@ -88,7 +88,8 @@ struct InputOrder {
     mutating func take(previous set: GTIDSet, isRelayLog: Bool) throws(CodecError) -> GTIDSet {
         let known = seen.union(previous ?? GTIDSet())
         let later = known.subtracting(set)
-        if isRelayLog, !later.isEmpty { return GTIDSet() }
+        // Only the numbers in the names can show the order then: see ``end(at:)``.
+        if isRelayLog, !later.isEmpty, let name = current.name, let before = last?.name, name.stem == before.stem { return GTIDSet() }
         guard later.isEmpty else {
             throw CodecError(
                 .unsupported, at: 0,
