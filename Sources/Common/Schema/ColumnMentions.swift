@@ -33,7 +33,9 @@ extension TableSchema {
             let column = known[name]
             var use = ColumnUse()
             let isRead = column.map { $0.isGenerated || mentions.inExpressions.contains(name) } ?? !mentions.inExpressions.isEmpty
-            if map.columns[index].isTimestamp, isRead, !mentions.inExpressions.isEmpty { use.insert(.zoned) }
+            // The column may have become a TIMESTAMP since the event: see ``TableMigration``.
+            let isTimestamp = map.columns[index].isTimestamp || column?.type == "timestamp"
+            if isTimestamp, isRead, !mentions.inExpressions.isEmpty { use.insert(.zoned) }
             if mentions.inIndexes.contains(name) { use.insert(.indexed) }
             if let column, column.isGenerated {
                 if column.isVirtual { use.insert(.virtual) }

@@ -25,6 +25,13 @@ import Testing
         #expect(map.dependsOnTimeZone == isZoned)
     }
 
+    @Test("a DATETIME depends on the time zone if it is a TIMESTAMP today", arguments: ["TIMESTAMP", "DATETIME"])
+    func alteredType(today: String) throws {
+        var map = try map([.dateTime, .long])
+        try table("CREATE TABLE t (at \(today), n INT AS (HOUR(at)) STORED)").markUses(in: &map, [("at", true), ("n", false)])
+        #expect(map.dependsOnTimeZone == (today == "TIMESTAMP"))
+    }
+
     @Test("the value of a generated column is kept if it is stored or indexed")
     func keptResults() throws {
         var map = try map([.long, .long, .long, .long])
