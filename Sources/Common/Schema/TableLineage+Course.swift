@@ -72,7 +72,7 @@ extension TableLineage {
         // A table that has its name again was only put aside for a while.
         guard table.end != nil || table.name != name else { return nil }
         for handover in table.handovers[table.handovers.count(before: { $0.taken >= count })...] where handover.released >= count {
-            if isCopied ?? showsCopy(handover) { return handover }
+            if movesRows(handover, isCopied: isCopied) { return handover }
             guard table.end ?? .max > handover.taken else { continue }
             // In an online schema change, the new table is filled before it gets the name. A table that is created with the name is empty.
             if isCopied == nil, lives[handover.heir].birth != handover.taken {
@@ -83,6 +83,13 @@ extension TableLineage {
             return nil
         }
         return nil
+    }
+
+    /// Whether the rows are in the heir after a handover. The user's answer is for all swaps of a table. So it must not deny the copy of a tool
+    /// for online schema changes, or the rows would be looked for in the table that the tool has put aside.
+    private func movesRows(_ handover: Handover, isCopied: Bool?) -> Bool {
+        if lives[handover.heir].isOfTool, showsCopy(handover) { return true }
+        return isCopied ?? showsCopy(handover)
     }
 
     /// Whether the log shows that the rows of the former table were copied to the heir before it got the name.

@@ -50,6 +50,8 @@ struct TableLineage: Sendable {
         /// The table whose rows an online schema change copies into it, and the position from which it has rows.
         var source: Int?
         var filledAfter: Int?
+        /// Whether gh-ost, pt-online-schema-change or LHM has created it as a copy of ``source``.
+        var isOfTool = false
         /// The names that it left to other tables, and those that it got from others, in the order in which they were taken.
         var handovers: [Handover] = []
         var inherited: [Handover] = []
@@ -155,6 +157,7 @@ struct TableLineage: Sendable {
         lives[copy].source = original
         unfilled.insert(copy)
         guard isOfTool else { return }
+        lives[copy].isOfTool = true
         if lives[copy].model == nil { (lives[copy].model, lives[copy].repeatsModel) = (original, true) }
         if ShadowName.isOfTriggerTool(target.table) { shadows.insert(target) }
     }
@@ -186,6 +189,7 @@ struct TableLineage: Sendable {
             lives[lives.count - 1].model = source
             guard ShadowName.isOfGhost(name.table) else { return }
             lives[lives.count - 1].source = source
+            lives[lives.count - 1].isOfTool = true
             unfilled.insert(lives.count - 1)
             shadows.formUnion([name, TableName(database: name.database, table: ShadowName.changelog(ofGhost: name.table))])
         case .alter(let name, let edits):
