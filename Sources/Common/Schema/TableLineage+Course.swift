@@ -77,10 +77,12 @@ extension TableLineage {
             // In an online schema change, the new table is filled before it gets the name. A table that is created with the name is empty.
             if isCopied == nil, lives[handover.heir].birth != handover.taken {
                 course.replacement = handover.taken
-            } else {
-                course.reuse = handover.taken
+                return nil
             }
-            return nil
+            course.reuse = handover.taken
+            // An online schema change may have replaced the table under its new name.
+            guard let last = table.handovers.last, last.released >= count, movesRows(last, isCopied: isCopied) else { return nil }
+            return last
         }
         return nil
     }

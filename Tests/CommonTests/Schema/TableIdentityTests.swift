@@ -150,6 +150,13 @@ import Testing
         #expect(log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0) == "old: a; b")
     }
 
+    @Test func `A table whose old name was used again is followed through an online schema change`() throws {
+        var log = try SchemaLog(ignoresCase: false)
+        log.add(all: ["RENAME TABLE t TO u", "CREATE TABLE t LIKE u"])
+        log.add(all: ["CREATE TABLE _u_gho LIKE u", "rows _u_gho", "RENAME TABLE u TO _u_del, _u_gho TO u"])
+        #expect(log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0) == "u: a; b")
+    }
+
     // MARK: - Growth
 
     @Test(
