@@ -42,6 +42,12 @@ struct ColumnStages: Hashable, Sendable {
         return stages
     }
 
+    /// Forgets the stages of all other columns. Otherwise each column that was added and dropped again would be copied with every later step.
+    mutating func keep(_ columns: [TableLayout.Column]) {
+        let identities = Set(columns.map { Identity($0) })
+        entries = entries.filter { identities.contains($0.key) }
+    }
+
     /// - Parameter statements: All statements of the log.
     func stages(of column: TableLayout.Column, _ statements: [LoggedStatement]) -> [ColumnStage] {
         entries[Identity(column)]?.map { ColumnStage(kind: $0.kind, statement: statements[$0.statement]) } ?? []

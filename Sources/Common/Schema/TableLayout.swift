@@ -100,7 +100,9 @@ struct TableLayout: Hashable, Sendable {
     /// Puts back what was removed before the statements that were applied since.
     mutating func prepend(_ past: Past) {
         dropped.merge(past.dropped) { $1 }
-        stages = past.stages?.followed(by: stages ?? ColumnStages())
+        var all = past.stages?.followed(by: stages ?? ColumnStages())
+        all?.keep(columns)
+        stages = all
     }
 
     private func places() throws(Misfit) -> [String: Int] {

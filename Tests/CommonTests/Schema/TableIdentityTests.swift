@@ -177,6 +177,18 @@ import Testing
         #expect(try work(400) <= 15 * work(40))
     }
 
+    @Test func `The stages of a column that was dropped are not kept`() throws {
+        let column = try TableSchema.tables(parsing: Array("CREATE TABLE t (c INT)".utf8))[0].columns[0]
+        var layout = TableLayout(columns: [TableLayout.Column(name: "a", definition: nil)]).untouched
+        let before = layout.byteEstimate
+        try layout.apply([ColumnEdit(kind: .add(DeclaredColumn(column), nil))], by: 0)
+        let past = layout.removePast()
+        try layout.apply([ColumnEdit(kind: .drop("c"))], by: 1)
+        layout.prepend(past)
+        let after = layout.byteEstimate
+        #expect(after == before)
+    }
+
     @Test func `Results that are kept are those of a history that is asked for the first time`() throws {
         let changes = ["RENAME COLUMN a TO b, RENAME COLUMN b TO a", "ADD c INT FIRST", "MODIFY a INT", "DROP c", "MODIFY b INT"]
         let today = "CREATE TABLE t (\(Self.two))"
