@@ -29,6 +29,8 @@ extension TableLineage {
         var reuse: Int?
         /// The last statement of each kind that removed or added rows without row events.
         var emptyings: [TableStatement.Emptying: Int] = [:]
+        /// Whether the rows were followed to another table only because the user said that they were copied.
+        var hasUsedAnswer = false
     }
 
     /// Follows the rows that a table had at a position.
@@ -72,7 +74,12 @@ extension TableLineage {
         // A table that has its name again was only put aside for a while.
         guard table.end != nil || table.name != name else { return nil }
         for handover in table.handovers[table.handovers.count(before: { $0.taken >= count })...] where handover.released >= count {
-            if movesRows(handover, isCopied: isCopied) { return handover }
+            // The answer was given for the first swap. A later table that is created with the name is more likely a rotation.
+            let isRotation = isCopied == true && course.hasUsedAnswer && lives[handover.heir].birth == handover.taken
+            if movesRows(handover, isCopied: isRotation ? nil : isCopied) {
+                if !showsCopy(handover) { course.hasUsedAnswer = true }
+                return handover
+            }
             guard table.end ?? .max > handover.taken else { continue }
             // In an online schema change, the new table is filled before it gets the name. A table that is created with the name is empty.
             if isCopied == nil, lives[handover.heir].birth != handover.taken {

@@ -143,6 +143,13 @@ import Testing
         #expect(fate.hasPrefix("unknown: it was altered while its rows were copied: ALTER TABLE t"))
     }
 
+    @Test func `The answer that rows were copied does not lead into the empty table of a later rotation`() throws {
+        var log = try SchemaLog(ignoresCase: false, isCopied: true)
+        log.add(all: ["CREATE TABLE n LIKE t", "RENAME TABLE t TO old, n TO t"])
+        log.add(all: ["RENAME TABLE t TO t_2025", "CREATE TABLE t LIKE t_2025"])
+        #expect(log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0).hasPrefix("t_2025: a; b"))
+    }
+
     @Test func `The answer that a rotation copied no rows does not deny an earlier online schema change`() throws {
         var log = try SchemaLog(ignoresCase: false, isCopied: false)
         log.add(all: ["CREATE TABLE _t_gho LIKE t", "rows _t_gho", "RENAME TABLE t TO _t_del, _t_gho TO t"])
