@@ -127,6 +127,7 @@ package final class TableMigration {
             mapped = migration.type.column
             mapped.name = column.name
             mapped.isNullable = !column.isMandatory
+            if mapped.isTimestamp, today.columns.contains(where: { $0.definition?.isGenerated == true }) { mapped.use.insert(.zoned) }
             if case .expression(let text) = added.fill { mapped.insertedExpression = text }
             sources.append(.added(added.fill))
         }
