@@ -95,6 +95,7 @@ struct Rewind {
 
     private func examine(_ undo: Undo, _ inputs: [String], _ grants: Grants) throws -> Plan {
         let (plan, verdict) = try undo.examine(inputs)
+        for warning in verdict.warnings { logLine(.warning, warning) }
         for line in VerdictText.lines(verdict) { logLine(.error, line) }
         guard let blocker = verdict.mainBlocker else { return plan }
         if blocker.needsSchema, let statement = grants.statementToSeeAllTables { throw RewindRefusal(.privilege, statement) }
