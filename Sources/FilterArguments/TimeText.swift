@@ -19,9 +19,10 @@ package struct TimeText {
         guard let zone = Zone(named: timeZone.asTyped) else {
             let hasNames = FileManager.default.fileExists(atPath: Zone.database)
             let hint = hasNames ? "write it like Europe/Berlin or +02:00" : "write it like +02:00, or install the package tzdata"
-            throw ParseError(description: "--time-zone '\(timeZone)' is not known; \(hint)")
+            let name = Zone.resolved(timeZone)
+            throw ParseError(description: "\(name == timeZone ? "--time-zone" : "TZ") '\(name)' is not known; \(hint)")
         }
-        zoneName = if case .system = zone { Zone.systemName } else { timeZone.asTyped }
+        zoneName = if case .system = zone { Zone.systemName } else { Zone.resolved(timeZone.asTyped) }
         self.now = now
         self.zone = zone
     }

@@ -32,6 +32,7 @@ enum Zone {
     /// - Parameter name: `SYSTEM`, an offset, or a name of the database in any letter case.
     /// - Returns: nil if the name is not known.
     init?(named name: String) {
+        let name = Self.resolved(name)
         if name.uppercased() == "SYSTEM" {
             self = .system
         } else if let offset = Self.offset(name) ?? Self.offset(name.replacing(/^(?:GMT|UTC)/, with: "")) {
@@ -43,6 +44,15 @@ enum Zone {
         } else {
             return nil
         }
+    }
+
+    /// For `SYSTEM`, the name in the variable `TZ`, if it has one: the C library would silently use UTC for a name that it does not find.
+    /// Values with digits are left to it, because they may be rules such as `CET-1CEST`.
+    static func resolved(_ name: String) -> String {
+        guard name.uppercased() == "SYSTEM", let variable = ProcessInfo.processInfo.environment["TZ"],
+            variable.contains(/^[A-Za-z][A-Za-z_\/-]*$/)
+        else { return name }
+        return variable
     }
 
     /// Seconds east of UTC at a time, which is in seconds since 1970.
