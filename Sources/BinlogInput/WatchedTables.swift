@@ -64,7 +64,7 @@ struct WatchedTables {
     /// Takes a table that was printed.
     mutating func note(_ map: TableMapEvent, shownAs columns: [TableMapEvent.Column], at order: UInt64) {
         let name = SchemaStore.Name(database: map.database, table: map.table).folded
-        let place = shown[name.database]?[name.table]?.count(before: { $0.order > order }) ?? 0
+        let place = shown[name.database]?[name.table]?.partitionPoint(where: { $0.order > order }) ?? 0
         // A later statement changes what is known about an earlier time only by way of the times in between. So of two equal records in a
         // row, the later one is enough.
         for index in [place, place - 1] {
@@ -92,7 +92,7 @@ struct WatchedTables {
         let changed = spellings[name, default: []].map {
             history.firstOrder(changedByLastStatementIn: $0.database, table: $0.table, notBefore: earliest)
         }
-        let first = all.count(before: { [order = changed.min() ?? earliest] in $0.order >= order })
+        let first = all.partitionPoint(where: { [order = changed.min() ?? earliest] in $0.order >= order })
         let checked = all[first...].map { (shown: $0, isRight: $0.isRight(history)) }
         guard let wrong = checked.first(where: { !$0.isRight })?.shown else { return nil }
         all.replaceSubrange(first..., with: checked.filter(\.isRight).map(\.shown))

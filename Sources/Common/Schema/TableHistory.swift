@@ -225,7 +225,7 @@ public struct TableHistory: Sendable {
     var isFull: Bool { byteCount + lives.byteCount > maxBytes }
 
     /// How many statements the log has up to a position.
-    func count(upTo order: UInt64) -> Int { statements.count(before: { $0.order > order }) }
+    func count(upTo order: UInt64) -> Int { statements.partitionPoint(where: { $0.order > order }) }
 
     private func gap(_ gap: TableLineage.Gap) -> SchemaGap {
         SchemaGap(reason: gap.reason, statement: gap.statement.map { statements[$0] })

@@ -73,7 +73,7 @@ extension TableLineage {
         let table = lives[course.life]
         // A table that has its name again was only put aside for a while.
         guard table.end != nil || table.name != name else { return nil }
-        for handover in table.handovers[table.handovers.count(before: { $0.taken >= count })...] where handover.released >= count {
+        for handover in table.handovers[table.handovers.partitionPoint(where: { $0.taken >= count })...] where handover.released >= count {
             // The answer was given for the first swap. A later table that is created with the name is more likely a rotation.
             let isRotation = isCopied == true && course.hasUsedAnswer && lives[handover.heir].birth == handover.taken
             if movesRows(handover, isCopied: isRotation ? nil : isCopied) {
@@ -112,7 +112,7 @@ extension TableLineage {
     /// - Parameter isCopied: See ``course(of:named:after:isCopied:today:)``, for the table with a name.
     func pendingHandover(to life: Int, named name: TableName, after count: Int, isCopied: (TableName) -> Bool?) -> Handover? {
         let inherited = lives[life].inherited
-        guard let next = inherited[inherited.count(before: { $0.taken >= count })...].first else { return nil }
+        guard let next = inherited[inherited.partitionPoint(where: { $0.taken >= count })...].first else { return nil }
         return isCopied(next.name) ?? (showsCopy(next) || ShadowName.isOfTool(name.table)) ? next : nil
     }
 }
@@ -122,7 +122,9 @@ extension TableLineage.Course {
     fileprivate mutating func add(_ table: TableLineage.Life, steps: Range<Int>, statements: Range<Int>) {
         if !steps.isEmpty { legs.append(.steps(life: life, steps)) }
         for (kind, all) in table.emptyings {
-            guard let last = all[..<all.count(before: { $0 >= statements.upperBound })].last, statements.contains(last) else { continue }
+            guard let last = all[..<all.partitionPoint(where: { $0 >= statements.upperBound })].last, statements.contains(last) else {
+                continue
+            }
             emptyings[kind] = last
         }
     }

@@ -59,7 +59,7 @@ struct TableLineage: Sendable {
         var twin: Int?
 
         /// How many of its steps are before a position.
-        func stepCount(before count: Int) -> Int { steps.count(before: { $0.statement >= count }) }
+        func stepCount(before count: Int) -> Int { steps.partitionPoint(where: { $0.statement >= count }) }
     }
 
     /// The table that has a name from a position on.
@@ -113,7 +113,7 @@ struct TableLineage: Sendable {
         guard let database = databases[name.database] else { return .unchanged }
         let holders = database.holders[name.table] ?? []
         if let holder = holders.last(notAfter: count) { return holder.life.map { .life($0) } ?? .none(holder.after - 1) }
-        let nextClearing = database.clearings[database.clearings.count(before: { $0 >= count })...].first
+        let nextClearing = database.clearings[database.clearings.partitionPoint(where: { $0 >= count })...].first
         let next = [nextClearing, holders.first.map { $0.after - 1 }].compactMap(\.self).min()
         return next.map { .gone($0) } ?? .unchanged
     }
@@ -310,12 +310,12 @@ struct TableLineage: Sendable {
 
 extension [TableLineage.Holder] {
     /// The holder of the name after `count` statements. The holders are in the order of the log.
-    fileprivate func last(notAfter count: Int) -> TableLineage.Holder? { self[..<self.count(before: { $0.after > count })].last }
+    fileprivate func last(notAfter count: Int) -> TableLineage.Holder? { self[..<self.partitionPoint(where: { $0.after > count })].last }
 }
 
 extension Array {
     /// How many elements are before the first one that meets a condition. All elements after that one must meet it, too.
-    package func count(before isReached: (Element) -> Bool) -> Int {
+    package func partitionPoint(where isReached: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2
