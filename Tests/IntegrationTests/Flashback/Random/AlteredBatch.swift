@@ -158,7 +158,9 @@ struct AlteredBatch {
     }
 
     private var options: [String] {
-        ["--output", way.isByName ? "sql" : "binlog"] + (way.hasSchema ? ["--schema", server.url] : []) + zoneOptions
+        // Without a server to ask, flashback cannot know that `T1` is the table `t1`.
+        let letterCase = setting.hasLowerCaseNames ? ["--lower-case-table-names=1"] : []
+        return ["--output", way.isByName ? "sql" : "binlog"] + (way.hasSchema ? ["--schema", server.url] : letterCase) + zoneOptions
     }
 
     /// With a schema, flashback takes the server's zone by itself. Without one, it takes UTC.

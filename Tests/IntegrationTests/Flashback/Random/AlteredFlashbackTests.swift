@@ -13,6 +13,16 @@ extension IntegrationTests {
             #expect(tally.exactCount * 100 >= tally.count * 75)
         }
 
+        @Test("time zones, rare values and keys, hidden columns, letter case and online schema changes never make an undo wrong")
+        func wideMix() async throws {
+            let tally = try await Self.run(.wide) { _ in 1 }.total
+            guard RandomRun.isBroad else { return }
+            for trait in AlteredCase.Trait.allCases {
+                if trait == .percona, await !PerconaToolkit.isAvailable { continue }
+                #expect(tally[trait].exactCount > 0, "\(trait.rawValue)")
+            }
+        }
+
         /// - Parameter seeds: how many a server has in the ordinary run.
         private static func run(
             _ mix: AlteredCase.Mix, seeds: @escaping @Sendable (TestedServer) -> Int
