@@ -5,6 +5,7 @@ extension TableHistory {
         var lastName = firstName
         var legs: [TableLineage.Leg] = []
         var emptied: Int?
+        var copyings: [Range<Int>] = []
         switch lives.find(lastName, after: count) {
         case .unchanged: break
         case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
@@ -14,7 +15,7 @@ extension TableHistory {
             if let statement = course.replacement { return .replaced(by: statements[statement]) }
             let table = lives.lives[course.life]
             if let end = table.end { return dropped(by: end, lastName, after: count) }
-            legs = course.legs
+            (legs, copyings) = (course.legs, course.copyings)
             emptied = course.emptyings.values.max()
             lastName = table.name
         }
@@ -57,7 +58,12 @@ extension TableHistory {
             TableToday.Column(
                 name: column.name, definition: column.definition, isMandatory: column.isMandatory,
                 redefinedBy: column.redefined.map { statements[$0] }, origin: column.origin,
-                addition: column.addition.map { ColumnAddition(statement: statements[$0.statement], fill: $0.fill) },
+                addition: column.addition.map { addition in
+                    var statement = statements[addition.statement]
+                    // Rows get the time at which they are copied, which the ALTER of the empty copy does not show.
+                    if copyings.contains(where: { $0.contains(addition.statement) }) { statement.clock.seconds = nil }
+                    return ColumnAddition(statement: statement, fill: addition.fill)
+                },
                 stages: layout.stages?.stages(of: column, statements) ?? [])
         }
         var last = firstName == lastName ? TableName(database: map.database, table: map.table) : spellings[lastName] ?? lastName

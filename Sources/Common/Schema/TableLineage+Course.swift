@@ -31,6 +31,8 @@ extension TableLineage {
         var emptyings: [TableStatement.Emptying: Int] = [:]
         /// Whether the rows were followed to another table only because the user said that they were copied.
         var hasUsedAnswer = false
+        /// For each copy, the statements from its creation until it took the name.
+        var copyings: [Range<Int>] = []
     }
 
     /// Follows the rows that a table had at a position.
@@ -60,6 +62,7 @@ extension TableLineage {
                 first = heir.stepCount(before: handover.taken)
                 course.legs.append(.copy(to: today(heir.name), statement: handover.taken))
             }
+            if let birth = heir.birth, birth < handover.taken { course.copyings.append(birth..<handover.taken) }
             (course.life, name, count) = (handover.heir, handover.name, handover.taken + 1)
         }
         let table = lives[course.life]
