@@ -179,6 +179,11 @@ package final class TableMigration {
                 refusals.append((name, MigrationRefusal(problem: problem, statement: column.redefinedBy, remedy: remedy)))
             }
         }
+        // If the table has a generated primary key, MySQL takes an event with fewer columns for one without that key.
+        if !isMariaDB, map.flags & Self.generatedKeyFlag != 0, count < sources.count, case let added = today.columns[count] {
+            let problem = "was added to a table with a generated primary key, and a row event needs its value of today"
+            refusals.append((added.name, MigrationRefusal(problem: problem, statement: added.addition?.statement ?? cause, remedy: .sql)))
+        }
         map.columns.removeLast(sources.count - count)
         sources.removeLast(sources.count - count)
     }
