@@ -130,6 +130,7 @@ extension IntegrationTests {
             try await server.run(
                 """
                 CREATE DATABASE local; USE local; CREATE TABLE t (k INT PRIMARY KEY); INSERT INTO t VALUES (1), (1001); FLUSH BINARY LOGS;
+                SET time_zone='SYSTEM';
                 SET timestamp=1790000000.25; DELETE FROM t WHERE k = 1; ALTER TABLE t ADD at DATETIME(6) DEFAULT CURRENT_TIMESTAMP(6);
                 """)
             let selection = ["--type", "delete", try server.newestBinlog()]
