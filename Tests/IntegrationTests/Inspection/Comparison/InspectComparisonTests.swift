@@ -10,7 +10,8 @@ struct InspectComparisonTests {
         "rows-mariadb-10.11.000002": ("code(1)", "rows of `r`.`hires` cannot be read by what the binlog tells"),
     ]
 
-    @Test("each file of the corpus is what the stock tool makes of it", arguments: CorpusFiles.names)
+    /// The files `relay-…` begin or end inside transactions, so they only make sense together: see `RelayLogTests`.
+    @Test("each file of the corpus is what the stock tool makes of it", arguments: CorpusFiles.names.filter { !$0.hasPrefix("relay-") })
     func corpus(_ name: String) async throws {
         // mysqlbinlog does not read the row events of MySQL 5.5.
         let comparison = BinlogComparison(tool: name.contains("mariadb") || name.contains("mysql-5.5") ? .mariadbBinlog : .mysqlbinlog)
