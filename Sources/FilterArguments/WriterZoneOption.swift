@@ -4,6 +4,7 @@ import BinlogInput
 /// The option that names the ``WriterZone``.
 package struct WriterZoneOption: ParsableArguments {
     @Option(
+        parsing: .unconditional,
         help: ArgumentHelp(
             "Time zone of the sessions that wrote the rows, such as +08:00 or Europe/Berlin. SQL needs it if a generated column, an index "
                 + "or a CHECK uses a TIMESTAMP. (default: the server's time_zone)",
