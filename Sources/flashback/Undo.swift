@@ -119,10 +119,14 @@ struct Undo {
         let undone = preflight.planner.undone
         if preflight.planner.hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
         verdict.sortBlockers(byFile: plan.inputs.map(\.path))
+        let zoneAdvice =
+            output == .sql
+            ? "the server's default is used; --writer-time-zone names another one"
+            : "set time_zone to it in the session that applies the output, as with mysql --init-command"
         for table in findings.zonedTables.sorted() where writerZone == nil {
             verdict.warn(
                 "a generated column, an index or a CHECK of \(table) depends on the time zone in which its rows were written, and the "
-                    + "binlog does not name it: the server's default is used; --writer-time-zone names another one")
+                    + "binlog does not name it: \(zoneAdvice)")
         }
         if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
         if verdict.transactionCount > 0 {

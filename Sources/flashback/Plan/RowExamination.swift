@@ -38,7 +38,7 @@ final class RowExamination {
                 findings.block(obstacle)
                 return false
             }
-            if isForSQL, plan.table.dependsOnTimeZone { findings.zonedTables.insert("`\(plan.table.database)`.`\(plan.table.table)`") }
+            if plan.table.dependsOnTimeZone { findings.zonedTables.insert("`\(plan.table.database)`.`\(plan.table.table)`") }
             let found = cascades.find(event)
             for obstacle in found.obstacles { findings.block(obstacle) }
             for warning in found.warnings { findings.warn(warning) }
