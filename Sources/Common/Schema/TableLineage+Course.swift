@@ -91,7 +91,9 @@ extension TableLineage {
             }
             course.reuse = handover.taken
             // An online schema change may have replaced the table under its new name.
-            guard let last = table.handovers.last, last.released >= count, movesRows(last, isCopied: isCopied) else { return nil }
+            guard let last = table.handovers.last, last != handover, last.released >= count, movesRows(last, isCopied: isCopied) else {
+                return nil
+            }
             return last
         }
         return nil
