@@ -70,7 +70,7 @@ package final class TableMigration {
             if case .dropped(let statement) = fate { dropped.append((index, statement)) }
         }
         let migrations = today.columns.map { take($0, of: today, for: target) }
-        leaveOutComputed(today, migrations)
+        leaveOutComputed(today, migrations, for: target)
         map.primaryKey = key(of: today)
         let key = map.primaryKey.map(\.column)
         if !key.isEmpty { shownKey = key.compactMap { today.columns[$0].origin } }
@@ -138,8 +138,14 @@ package final class TableMigration {
     }
 
     /// The old value of a generated column is right only if neither its expression nor any value of the row may have changed.
-    private func leaveOutComputed(_ today: TableToday, _ migrations: [ColumnMigration]) {
-        let changesValues = migrations.indices.contains { today.columns[$0].origin != nil && !migrations[$0].conversions.isEmpty }
+    /// SQL only compares with it. So there it stays if strings or integers have only got another size, which keeps or refuses each value.
+    private func leaveOutComputed(_ today: TableToday, _ migrations: [ColumnMigration], for target: Target) {
+        let changesValues = migrations.indices.contains { index in
+            guard let origin = today.columns[index].origin, !migrations[index].conversions.isEmpty else { return false }
+            let (old, new) = (ValueType(former.columns[origin]), migrations[index].type)
+            let isSameText = old.family == .string && !old.isFixed && !new.isFixed && [new.charset, .unknown].contains(old.charset)
+            return !(target == .sql && old.family == new.family && (old.family == .integer || isSameText))
+        }
         for (index, column) in today.columns.enumerated() where map.columns[index].isGenerated {
             if column.origin == nil || changesValues || column.stages.contains(where: { $0.declared != nil }) { sources[index] = .computed }
         }

@@ -207,6 +207,14 @@ private struct ValueBench {
         try await flashback(["--apply", url, "--writer-time-zone=-05:00", "--dry-run", file])
         #expect(try await undoBySQL(file, ["--writer-time-zone=-05:00"]).status == .code(0))
         #expect(try await server.query("SELECT day FROM v.t") == [["2026-03-01"]])
+
+        try await given(
+            "CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, n VARCHAR(9), day DATE AS (DATE(at)) STORED); \(writer)"
+                + "INSERT INTO t (id, at) VALUES (1, '2026-03-01 22:00')")
+        let widened = try await mistake("\(writer) DELETE FROM t; ALTER TABLE t MODIFY n VARCHAR(20)")
+        try await flashback(["--apply", url, "--type", "delete", widened], expecting: 5)
+        try await flashback(["--apply", url, "--type", "delete", "--writer-time-zone", "-05:00", widened])
+        #expect(try await server.query("SELECT day FROM v.t") == [["2026-03-01"]])
     }
 
     /// A DOUBLE(M,D) rounds without a warning, and a binlog does not show that a column has become one.
