@@ -126,3 +126,19 @@ public enum ColumnAspect: Hashable, Sendable, CaseIterable {
     /// Whether it is computed from other columns.
     case generation
 }
+
+/// What one statement made of a column. A value passes all stages of its column, from its own time to today.
+struct ColumnStage: Hashable, Sendable {
+    enum Kind: Hashable, Sendable {
+        /// ADD, MODIFY or CHANGE, and the column that the server made of it; nil if the statement does not show that.
+        case defined(DeclaredColumn, ColumnSchema?)
+        /// CONVERT TO CHARACTER SET; nil if the charset is not known.
+        case converted(Charset?)
+    }
+
+    var kind: Kind
+    var statement: LoggedStatement
+
+    /// The definition in the statement; nil for a conversion.
+    var declared: DeclaredColumn? { if case .defined(let column, _) = kind { column } else { nil } }
+}

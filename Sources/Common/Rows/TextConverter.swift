@@ -256,24 +256,3 @@ func isASCII(_ bytes: UnsafeRawBufferPointer) -> Bool {
     }
     return bits & 0x8080_8080_8080_8080 == 0
 }
-
-/// The length of the well-formed UTF-8 sequence at `offset`, 1 to 4; 0 if there is none (Unicode, table 3-7).
-@inline(__always)
-func utf8SequenceLength(_ bytes: UnsafeRawBufferPointer, at offset: Int) -> Int {
-    let first = bytes[offset]
-    if first < 0x80 { return 1 }
-    let left = bytes.count - offset
-    func follows(_ distance: Int) -> Bool { bytes[offset + distance] & 0xc0 == 0x80 }
-    switch first {
-    case 0xc2...0xdf: return left > 1 && follows(1) ? 2 : 0
-    case 0xe0...0xef:
-        guard left > 2, follows(1), follows(2) else { return 0 }
-        let second = bytes[offset + 1]
-        return (first == 0xe0 && second < 0xa0) || (first == 0xed && second > 0x9f) ? 0 : 3
-    case 0xf0...0xf4:
-        guard left > 3, follows(1), follows(2), follows(3) else { return 0 }
-        let second = bytes[offset + 1]
-        return (first == 0xf0 && second < 0x90) || (first == 0xf4 && second > 0x8f) ? 0 : 4
-    default: return 0
-    }
-}

@@ -1,19 +1,3 @@
-/// The value that ADD COLUMN gives to the rows that a table has.
-enum InitialValue: Hashable, Sendable {
-    case null
-    /// The implicit default value of the type.
-    case implicit
-    /// A number as it is written, with its sign.
-    case number(String)
-    case text(String)
-    /// A literal of hexadecimal or binary digits.
-    case bytes([UInt8])
-    /// The time of the statement, with the digits of a fraction that the function names; nil if it names none.
-    case now(digits: Int?)
-    /// An AUTO_INCREMENT number, or the result of an expression.
-    case unknown
-}
-
 extension DefinitionReader {
     /// The names of the function that gives the time of the statement.
     private static let currentTime: Set<String> = ["current_timestamp", "now", "localtime", "localtimestamp"]

@@ -59,26 +59,3 @@ extension TableStatement.Session {
         return sink.bytes.array
     }
 }
-
-/// The settings of a statement that determine which times it stores.
-struct StatementClock: Hashable, Sendable {
-    /// When the statement began, in seconds since 1970; nil if that is not known.
-    var seconds: UInt32?
-    /// Servers log the fraction and the zone only if the statement has used them.
-    var microseconds: UInt32?
-    var timeZone: String?
-    /// Whether explicit_defaults_for_timestamp is known to be on. If it is off, a TIMESTAMP is NOT NULL unless it says NULL, and may have
-    /// the current time as its default.
-    var hasExplicitDefaults = false
-
-    /// Seconds by which the zone is ahead of UTC. Nil for SYSTEM and for names of places, whose rules only the server knows.
-    var offsetSeconds: Int? {
-        guard let timeZone else { return nil }
-        if timeZone == "UTC" { return 0 }
-        let parts = timeZone.dropFirst().split(separator: ":").map { UInt8($0) }
-        guard timeZone.hasPrefix("+") || timeZone.hasPrefix("-"), parts.count == 2, let hours = parts[0], let minutes = parts[1] else {
-            return nil
-        }
-        return (Int(hours) * 60 + Int(minutes)) * (timeZone.hasPrefix("-") ? -60 : 60)
-    }
-}

@@ -149,3 +149,19 @@ extension String {
         utf8.last == UInt8(ascii: " ") ? String(decoding: utf8.reversed().drop { $0 == UInt8(ascii: " ") }.reversed(), as: UTF8.self) : self
     }
 }
+
+/// The value that ADD COLUMN gives to the rows that a table has.
+enum InitialValue: Hashable, Sendable {
+    case null
+    /// The implicit default value of the type.
+    case implicit
+    /// A number as it is written, with its sign.
+    case number(String)
+    case text(String)
+    /// A literal of hexadecimal or binary digits.
+    case bytes([UInt8])
+    /// The time of the statement, with the digits of a fraction that the function names; nil if it names none.
+    case now(digits: Int?)
+    /// An AUTO_INCREMENT number, or the result of an expression.
+    case unknown
+}
