@@ -78,7 +78,9 @@ extension FileWalk {
         guard let query = try? QueryEvent(decoding: event, checksum: checksum), query.query.isEqual(to: begin.span.bytes) else {
             return false
         }
-        last = state.array
+        // If the transactions use NOW(6), each BEGIN has other bytes. The array is reused then.
+        last.removeAll(keepingCapacity: true)
+        state.withUnsafeBytes { last.append(contentsOf: $0) }
         return true
     }
 

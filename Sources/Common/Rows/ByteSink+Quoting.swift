@@ -126,6 +126,11 @@ extension ByteSink {
                 offset &+= 1
             } else if beyondASCII == .isRefused {
                 return false
+            } else if byte &- 0xc3 < 0x1d, offset &+ 1 < bytes.count, bytes[offset &+ 1] & 0xc0 == 0x80 {
+                // 0xc3 to 0xdf begin the two bytes of a letter such as é, which is never a control character.
+                target.storeBytes(of: source.loadUnaligned(fromByteOffset: offset, as: UInt16.self), as: UInt16.self)
+                offset &+= 2
+                target += 2
             } else if quoting != .sql, let (scalar, length) = control(in: bytes, at: offset) {
                 target = escape(scalar: scalar, at: target)
                 offset &+= length

@@ -1,5 +1,7 @@
 /// What happened to a table between a TABLE_MAP and the end of the log.
-public enum TableFate: Hashable, Sendable {
+///
+/// It is indirect, because few tables have one, and a ``TableMapEvent`` is copied often.
+public indirect enum TableFate: Hashable, Sendable {
     case exists(TableToday)
     /// The table was dropped.
     ///

@@ -69,8 +69,10 @@ extension Planner {
             return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
         }
         undo(action, table, at: input.place.order(at: offset))
-        for warning in table.newWarnings { verdict.warn(warning) }
-        table.newWarnings.removeAll()
+        if !table.newWarnings.isEmpty {
+            for warning in table.newWarnings { verdict.warn(warning) }
+            table.newWarnings.removeAll()
+        }
         if needsNames { checkSQL(table, at: offset, input) }
         for obstacle in table.lastObstacles { block(at: offset, input, obstacle.reason, needsSchema: obstacle.needsSchema) }
     }

@@ -59,9 +59,9 @@ struct Planner: ~Copyable {
     /// Begins to judge a transaction.
     mutating func begin(_ transaction: consuming Transaction, of input: PlannedInput, _ format: FileFormat) {
         list.beginTransaction(of: input, format)
-        self.transaction = transaction
-        self.transaction.verdict = verdict.mark
-        self.transaction.list = list.blocks.mark
+        transaction.verdict = verdict.mark
+        transaction.list = list.blocks.mark
+        self.transaction = consume transaction
         tables.endStatement()
         undone.beginTransaction()
     }

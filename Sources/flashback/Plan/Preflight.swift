@@ -247,7 +247,7 @@ struct Preflight: ~Copyable {
             gtid: head.gtid, mariaDBGTID: head.mariaDBGTID, isInPart: isInPart, isKept: !isWanted || isLater, begin: offset)
         next.isLater = isWanted && isLater
         walk.beginTransaction(head, isWanted: !next.isKept)
-        planner.begin(next, of: input, planner.format)
+        planner.begin(consume next, of: input, planner.format)
         if options.mustBeTail, head.gtid == nil, !planner.transaction.isKept {
             planner.block(
                 at: offset, input, "the transaction does not have a GTID of MySQL, so it is not known whether the cluster has it")

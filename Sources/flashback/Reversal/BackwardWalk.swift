@@ -91,6 +91,16 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private var isStatementBegun = false
     /// The tables of the statement that were passed on.
     private var statementTables: [UInt64] = []
+    /// The table of the last TABLE_MAP. Small transactions often map the same one.
+    private var lastTable = JudgedTable()
+
+    private struct JudgedTable {
+        var id: UInt64?
+        /// Nil if its changes are not undone.
+        var wanted: TableMapEvent?
+        var migration: TableMigration?
+    }
+
     private var verdict: (plan: RowPlan, isWanted: Bool)?
     /// The condition of `--where` for the rows of the last plan.
     private var condition: TableCondition?
@@ -282,15 +292,21 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     /// Adds a table whose database has its new name.
     private mutating func addNamedTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
-        if !Output.takesTables, try decoder.knownTable(event, checksum: checksum) != nil { return }
-        let map = try decoder.addTable(event, checksum: checksum) { [definitions, order] in definitions.complete(&$0, at: order) }
-        guard isWanted(map), !statementTables.contains(map.tableID) else { return }
+        let known = try decoder.knownTable(event, checksum: checksum)
+        if known != nil, !Output.takesTables { return }
+        if known == nil || known != lastTable.id { lastTable = try decodeTable(event, checksum) }
+        guard let map = lastTable.wanted, !statementTables.contains(map.tableID) else { return }
         statementTables.append(map.tableID)
-        guard Output.takesTables, Output.takesMigratedRows, map.fate != nil, let migration = migrations.migration(of: map) else {
-            return output.addTable(event, map, checksum: checksum)
-        }
+        guard let migration = lastTable.migration else { return output.addTable(event, map, checksum: checksum) }
         let today = migration.tableMapEvent(try EventHeader(decoding: event), tableIDByteCount: layout.tableIDByteCount(.tableMap))
         output.addTable(today.span.bytes, migration.map, checksum: .none)
+    }
+
+    private mutating func decodeTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) -> JudgedTable {
+        let map = try decoder.addTable(event, checksum: checksum) { [definitions, order] in definitions.complete(&$0, at: order) }
+        guard isWanted(map) else { return JudgedTable(id: map.tableID) }
+        let migrates = Output.takesTables && Output.takesMigratedRows && map.fate != nil
+        return JudgedTable(id: map.tableID, wanted: map, migration: migrates ? migrations.migration(of: map) : nil)
     }
 
     // MARK: - Rows
