@@ -1,6 +1,3 @@
-import CZlib
-import CZstd
-
 /// Compresses and decompresses the packets of a connection. It does no IO.
 ///
 ///     let compressor = PacketCompressor(PacketCompression(.zstd))
@@ -30,12 +27,7 @@ public final class PacketCompressor {
     /// If a buffer is larger than this, its memory is released when it is empty.
     private static let keptCapacityBytes = 256 << 10
 
-    private enum Codec {
-        case zlib(deflate: UnsafeMutablePointer<z_stream>, inflate: UnsafeMutablePointer<z_stream>)
-        case zstd(compress: OpaquePointer, decompress: OpaquePointer, level: Int32)
-    }
-
-    private let codec: Codec
+    private let compression: PacketCompression
     /// The number of the next packet that is sent.
     private var nextSequence: UInt8 = 0
     /// Whether this side sends packets without a request for each, as a server does in a dump. Packets that it receives then do not change
@@ -45,41 +37,7 @@ public final class PacketCompressor {
     private var received: [UInt8] = []
     private var start = 0
 
-    /// If there is not enough memory, the process ends, as with every other allocation in Swift. Nothing else can fail here, whatever a
-    /// client requests.
-    public init(_ compression: PacketCompression) {
-        switch compression.algorithm {
-        case .zlib:
-            let (deflate, inflate) = (Self.makeStream(), Self.makeStream())
-            let size = Int32(MemoryLayout<z_stream>.size)
-            guard deflateInit_(deflate, Int32(compression.level), ZLIB_VERSION, size) == Z_OK,
-                inflateInit_(inflate, ZLIB_VERSION, size) == Z_OK
-            else { fatalError("out of memory") }
-            codec = .zlib(deflate: deflate, inflate: inflate)
-        case .zstd:
-            guard let compress = ZSTD_createCCtx(), let decompress = ZSTD_createDCtx() else { fatalError("out of memory") }
-            codec = .zstd(compress: compress, decompress: decompress, level: Int32(min(compression.level, Self.maxZstdLevel)))
-        }
-    }
-
-    private static func makeStream() -> UnsafeMutablePointer<z_stream> {
-        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
-        stream.initialize(to: z_stream())
-        return stream
-    }
-
-    deinit {
-        switch codec {
-        case .zlib(let deflate, let inflate):
-            deflateEnd(deflate)
-            inflateEnd(inflate)
-            deflate.deallocate()
-            inflate.deallocate()
-        case .zstd(let compress, let decompress, _):
-            ZSTD_freeCCtx(compress)
-            ZSTD_freeDCtx(decompress)
-        }
-    }
+    public init(_ compression: PacketCompression) { self.compression = compression }
 
     // MARK: - Sending
 
@@ -129,7 +87,7 @@ public final class PacketCompressor {
         var (bodyByteCount, claim) = (plain.count, 0)
         // If compression does not save at least one byte, the bytes are sent uncompressed.
         let smaller = UnsafeMutableRawBufferPointer(rebasing: body.dropLast())
-        if plain.count >= Self.minCompressedBytes, let count = compress(plain, into: smaller) {
+        if plain.count >= Self.minCompressedBytes, let count = PacketCodec.with(compression, { $0.compress(plain, into: smaller) }) {
             (bodyByteCount, claim) = (count, plain.count)
         } else {
             body.copyMemory(from: plain)
@@ -137,19 +95,6 @@ public final class PacketCompressor {
         Header(bodyByteCount: bodyByteCount, sequence: nextSequence, claim: claim).encode(into: target)
         nextSequence &+= 1
         return Self.headerByteCount + bodyByteCount
-    }
-
-    /// - Returns: the bytes written; nil if they do not fit.
-    private func compress(_ plain: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Int? {
-        switch codec {
-        case .zlib(let stream, _):
-            deflateReset(stream)
-            stream.pointee.connect(plain, target)
-            return deflate(stream, Z_FINISH) == Z_STREAM_END ? target.count - Int(stream.pointee.avail_out) : nil
-        case .zstd(let context, _, let level):
-            let count = ZSTD_compressCCtx(context, target.baseAddress, target.count, plain.baseAddress, plain.count, level)
-            return ZSTD_isError(count) == 0 ? count : nil
-        }
     }
 
     // MARK: - Receiving
@@ -204,25 +149,17 @@ public final class PacketCompressor {
                     offset = begin + header.bodyByteCount
                     let body = UnsafeRawBufferPointer(rebasing: bytes[begin..<offset])
                     let place = UnsafeMutableRawBufferPointer(rebasing: target[count..<count + header.plainByteCount])
-                    if header.claim == 0 { place.copyMemory(from: body) } else { isSound = decompress(body, into: place) }
+                    if header.claim == 0 {
+                        place.copyMemory(from: body)
+                    } else {
+                        isSound = PacketCodec.with(compression) { $0.decompress(body, into: place) }
+                    }
                     if isSound { count += place.count }
                 }
             }
         }
         guard isSound else { throw CodecError(.invalid, at: 0, "a compressed packet does not hold what it claims") }
         return plain
-    }
-
-    /// - Returns: whether the decompressed bytes fill `target` exactly.
-    private func decompress(_ body: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Bool {
-        switch codec {
-        case .zlib(_, let stream):
-            inflateReset(stream)
-            stream.pointee.connect(body, target)
-            return inflate(stream, Z_FINISH) == Z_STREAM_END && stream.pointee.avail_out == 0
-        case .zstd(_, let context, _):
-            return ZSTD_decompressDCtx(context, target.baseAddress, target.count, body.baseAddress, body.count) == target.count
-        }
     }
 
     /// The header of a compressed packet.
@@ -254,14 +191,5 @@ public final class PacketCompressor {
             target.storeBytes(of: UInt16(truncatingIfNeeded: claim).littleEndian, toByteOffset: 4, as: UInt16.self)
             target[6] = UInt8(claim >> 16)
         }
-    }
-}
-
-extension z_stream {
-    fileprivate mutating func connect(_ input: UnsafeRawBufferPointer, _ output: UnsafeMutableRawBufferPointer) {
-        next_in = UnsafeMutablePointer(mutating: input.baseAddress?.assumingMemoryBound(to: UInt8.self))
-        avail_in = UInt32(input.count)
-        next_out = output.baseAddress?.assumingMemoryBound(to: UInt8.self)
-        avail_out = UInt32(output.count)
     }
 }
