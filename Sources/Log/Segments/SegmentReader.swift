@@ -14,10 +14,10 @@ import Common
 public struct SegmentReader: ~Copyable {
     /// Bytes read at a time, and the largest piece that ``withPayload(atLeast:_:)`` can hand over.
     public static let bufferBytes = 256 << 10
-    private static let pageBytes = 4096
 
     public let segment: Segment
-    private let buffer: UnsafeMutableRawBufferPointer
+    /// Empty before the first read, and after ``releaseBuffer()``.
+    private var buffer = UnsafeMutableRawBufferPointer(start: nil, count: 0)
     /// The buffered bytes that were not consumed are `buffer[start..<end]`. In the file they begin at `offset`.
     private var start = 0
     private var end = 0
@@ -48,7 +48,6 @@ public struct SegmentReader: ~Copyable {
         self.segment = segment
         self.offset = offset ?? segment.firstEntryOffset
         expectedIndex = self.offset == segment.firstEntryOffset ? segment.firstIndex : index
-        buffer = .allocate(byteCount: Self.bufferBytes, alignment: Self.pageBytes)
     }
 
     deinit { buffer.deallocate() }
@@ -157,6 +156,7 @@ public struct SegmentReader: ~Copyable {
 
     /// Checks a piece of a payload that is larger than the buffer. It uses the buffer for that.
     private mutating func verifyPiece(_ count: Int) throws(LogError) {
+        allocateBuffer()
         var filled = 0
         while filled < count {
             let free = UnsafeMutableRawBufferPointer(rebasing: buffer[filled..<count])
@@ -176,6 +176,18 @@ public struct SegmentReader: ~Copyable {
     }
 
     // MARK: - The buffer
+
+    /// Frees the buffer. The reader keeps its place, and reads the buffered bytes again when they are needed.
+    package mutating func releaseBuffer() {
+        forgetBuffer()
+        buffer.deallocate()
+        buffer = UnsafeMutableRawBufferPointer(start: nil, count: 0)
+    }
+
+    private mutating func allocateBuffer() {
+        // With a larger alignment, glibc cannot use the place of a freed buffer for the next one.
+        if buffer.isEmpty { buffer = .allocate(byteCount: Self.bufferBytes, alignment: 16) }
+    }
 
     @_lifetime(borrow self)
     private func buffered(_ count: Int) -> RawSpan {
@@ -202,6 +214,7 @@ public struct SegmentReader: ~Copyable {
     private mutating func fill(atLeast wanted: Int) throws(LogError) -> Int {
         precondition(wanted <= Self.bufferBytes)
         if end - start >= wanted { return end - start }
+        allocateBuffer()
         if start == end {
             limitAtFill = limit
         } else {
