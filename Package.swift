@@ -38,6 +38,7 @@ let package = Package(
     targets: [
         .target(name: "CChecksums", cSettings: cSettings),
         .systemLibrary(name: "CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CMalloc"),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .target(name: "Common", dependencies: ["CChecksums", "CLibcrypto", "CZlib", "CZstd"], swiftSettings: settings),
@@ -61,6 +62,8 @@ let package = Package(
             dependencies: [
                 "CLibcrypto", "Common", "MySQLClient", "ToolArguments",
                 .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
             swiftSettings: settings
         ),
@@ -137,7 +140,7 @@ let package = Package(
             name: "kingbus-node",
             dependencies: [
                 "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeAdmin", "NodeBase", "NodeConsensus", "NodeFailover",
-                "NodePeers", "NodeServing", "NodeUpstream", "Raft", "ToolArguments", argumentParser,
+                "NodePeers", "NodeServing", "NodeUpstream", "Raft", "ToolArguments", "CMalloc", argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

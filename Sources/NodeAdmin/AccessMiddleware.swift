@@ -6,12 +6,14 @@ import NodeBase
 struct AccessMiddleware: RouterMiddleware {
     let tokens: Reloadable<AdminTokens>
     private let isLoopback: Bool
+    private let connections: ConnectionBudget
     /// Probes and the live page need no token, and may use any host name.
     private static let openPaths = ["/", "/healthz", "/readyz", "/v1/servers/{name}/primary", "/v1/servers/{name}/replica"]
         .map(AdminPath.init)
 
-    init(tokens: Reloadable<AdminTokens>, listen: HostPort) {
+    init(tokens: Reloadable<AdminTokens>, listen: HostPort, connections: ConnectionBudget = AdminLimits.budget()) {
         self.tokens = tokens
+        self.connections = connections
         isLoopback = listen.isLoopback
     }
 
@@ -34,6 +36,7 @@ struct AccessMiddleware: RouterMiddleware {
             }
             let isChange = request.method != .get && request.method != .head
             context.token = try tokens.value.authorize(request.headers[.authorization], isChange: isChange)
+            connections.keep(context.channel)
         }
         return try await next(request, context)
     }

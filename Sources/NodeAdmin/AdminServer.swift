@@ -19,12 +19,21 @@ package enum AdminLimits {
     static let maxHeaders = 1000
     /// The longest path of a change. A follower passes it on to the leader in a line of ``ForwardedChange/maxLineBytes``.
     static let maxPathBytes = 4 << 10
-    /// Connections that are served at once. More wait in the kernel's queue.
-    static let maxConnections = 256
+    /// The most connections. There are fewer if the process may not open enough files.
+    package static let maxConnections = 256
+    /// A client has this long for the handshake of TLS and the head of its first request.
+    static let firstRequestTimeout = TimeAmount.seconds(5)
     /// A connection without traffic is closed after this time.
     static let idleTimeout = TimeAmount.seconds(60)
     /// The longest time for which a request waits for news. It must be shorter than ``idleTimeout``.
     package static let maxWait = Duration.seconds(30)
+
+    /// The budget of the port. Clients with a token cannot keep a quarter of the connections, so that health checks always get one.
+    package static func budget(
+        limit: Int = maxConnections, onLimit: @escaping @Sendable (ConnectionBudget.Outcome, _ limit: Int) -> Void = { _, _ in }
+    ) -> ConnectionBudget {
+        ConnectionBudget(limit: limit, reserved: limit / 4, onLimit: onLimit)
+    }
 }
 
 /// The node's HTTP API as a service.
@@ -48,13 +57,14 @@ package struct AdminServer: Service {
     let logger: Logger
     /// Called once, with the address that the server listens on.
     var onListening: @Sendable (HostPort) async -> Void
+    private let connections: ConnectionBudget
     private let access: AccessMiddleware
     /// The node's operations; nil until there is a backend.
     private let operations: Reloadable<(any HTTPResponder<AdminContext>)?>
 
     package init(
         listen: HostPort, tokens: AdminTokens = AdminTokens(), tls: TLSConfiguration? = nil, backend: (any AdminBackend)? = nil,
-        phase: Reloadable<StartPhase> = Reloadable(.opening), logger: Logger,
+        phase: Reloadable<StartPhase> = Reloadable(.opening), connections: ConnectionBudget = AdminLimits.budget(), logger: Logger,
         onListening: @escaping @Sendable (HostPort) async -> Void = { _ in }
     ) {
         self.listen = listen
@@ -63,7 +73,8 @@ package struct AdminServer: Service {
         self.phase = phase
         self.logger = logger
         self.onListening = onListening
-        access = AccessMiddleware(tokens: self.tokens, listen: listen)
+        self.connections = connections
+        access = AccessMiddleware(tokens: self.tokens, listen: listen, connections: connections)
         operations = Reloadable(nil)
         if let backend { serve(backend) }
     }
@@ -94,7 +105,8 @@ package struct AdminServer: Service {
         }
         let plain = HTTPServerBuilder.http1(
             configuration: .init(
-                additionalChannelHandlers: [HTTP1Conventions.Installer(), LargeHeadHandler()], idleTimeout: AdminLimits.idleTimeout,
+                additionalChannelHandlers: [AdmissionHandler(connections), HTTP1Conventions.Installer(), LargeHeadHandler()],
+                idleTimeout: AdminLimits.idleTimeout,
                 httpDecoderConfiguration: .init(
                     maxHeaderFieldSize: AdminLimits.maxHeadBytes, maxHeaderListSize: AdminLimits.maxHeadBytes,
                     maxHeaderFieldCount: AdminLimits.maxHeaders)))
@@ -105,8 +117,8 @@ package struct AdminServer: Service {
             responder: AdminResponder(operations: operations, phase: phase, access: access),
             server: try tls.map { try .tls(plain, tlsConfiguration: $0) } ?? plain,
             configuration: ApplicationConfiguration(
-                address: .hostname(listen.host, port: Int(listen.port)),
-                availableConnectionsDelegate: .maximum(AdminLimits.maxConnections, logger: quiet)),
+                address: .hostname(listen.host, port: Int(listen.port)), backlog: 1024,
+                availableConnectionsDelegate: .maximum(connections.limit + ConnectionBudget.maxInTransit, logger: quiet)),
             onServerRunning: { channel in
                 let port = channel.localAddress?.port.flatMap(UInt16.init(exactly:)) ?? listen.port
                 await onListening(HostPort(host: listen.host, port: port))

@@ -12,9 +12,11 @@ extension Peers {
             noteStranger(stranger.remoteAddress, "is disconnected to make room for another: \(accepted.count) connections are open")
             forgetStranger(stranger)
             stranger.close(promise: nil)
+            handlers.crowded()
         }
         guard !isClosed, accepted.count < Self.maxConnections else {
             noteStranger(channel.remoteAddress, "is refused: \(accepted.count) connections are open")
+            handlers.crowded()
             return channel.close(promise: nil)
         }
         let key = ObjectIdentifier(channel)

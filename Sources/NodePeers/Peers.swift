@@ -80,11 +80,13 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
         package var outdated: @Sendable (PeerError) -> Void = { _ in }
         /// A member has sent an entry that only a newer release can read.
         package var unreadable: @Sendable (CodecError) -> Void = { _ in }
+        /// A connection is closed or refused, because the port has too many.
+        package var crowded: @Sendable () -> Void = {}
 
         package init() {}
     }
 
-    static let maxConnections = 64
+    package static let maxConnections = 64
     /// The most accepted connections without a hello.
     static let maxStrangers = 16
     static let connectTimeout = TimeAmount.seconds(1)
@@ -219,7 +221,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     package func open() async throws {
         if try await loop.submit({ self.serverChannel != nil }).get() { return }
         let bootstrap = ServerBootstrap(group: loop)
-            .serverChannelOption(.backlog, value: 64)
+            .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.socketOption(.so_keepalive), value: 1)

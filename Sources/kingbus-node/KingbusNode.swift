@@ -65,6 +65,8 @@ struct KingbusNode: AsyncParsableCommand {
     var mysqlListen: String?
     @Option(help: "The address at which replicas reach the MySQL port (default: --mysql-listen).")
     var mysqlAdvertise: String?
+    @Option(help: "The most connections of one user to the MySQL port (default: 95% of all if the cluster has several users, or else all).")
+    var maxUserConnections: Int?
     @Option(help: "Address of the HTTP API (default: 127.0.0.1:8707).")
     var adminListen: String?
     @Option(help: "The address at which kingbus-ctl reaches the HTTP API (default: --admin-listen).")

@@ -28,7 +28,10 @@ import Testing
         let operations = "kingbus-node/Node/Operations"
         let failover = "Common/ClusterState/FailoverSettings"
         return [
-            "connections to a node's MySQL port": ["NodeServing/Connection/ReplicaRegistry maxConnections"],
+            "connections to a node's MySQL port": ["NodeServing/Connection/ServingBudget maxConnections"],
+            "connections of one user there": [],
+            "readers with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
+            "bytes that wait in the kernel for one reader": ["NodeServing/Connection/MySQLPort maxUnsentBytes"],
             "time to log in there": ["NodeServing/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],
             "wrong passwords of a user from one address before logins take three seconds": [
@@ -46,6 +49,10 @@ import Testing
             "user variables of a connection": ["\(session) maxUserVariables", "\(session) maxUserVariableBytes"],
             "prepared statements of a connection": ["\(prepared) maxCount", "\(prepared) maxTextBytes"],
             "connections to a node's admin port": ["\(http) maxConnections"],
+            "time for TLS and the first request there": ["\(http) firstRequestTimeout"],
+            "connections to a node's peer port": ["NodePeers/Peers maxConnections", "NodePeers/Peers maxStrangers"],
+            "time for TLS and the greeting there": ["NodePeers/InboundPeer handshakeTimeout"],
+            "open files of a node": [],
             "path and headers of an HTTP request": ["\(http) maxHeadBytes", "\(http) maxHeaders"],
             "path of a change": ["\(http) maxPathBytes"],
             "body of an HTTP request, such as one with a GTID set": ["\(http) maxBodyBytes"],

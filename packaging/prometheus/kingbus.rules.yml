@@ -98,6 +98,14 @@ groups:
           summary: "The leader has changed {{ $value | humanize }} times in an hour."
           runbook: docs/monitoring.md#kingbusleaderchanges
 
+      - alert: KingbusLimitReached
+        # The nodes' own alerts may end before KingbusNeedsAttention fires.
+        expr: increase(kingbus_limit_reached_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The node {{ $labels.instance }} has reached its limit of {{ $labels.limit }}."
+          runbook: docs/monitoring.md#kingbuslimitreached
+
       - alert: KingbusCertificateExpires
         # The nodes warn later about certificates that only live for days.
         expr: >-

@@ -30,7 +30,7 @@ extension MySQLService {
     func noteRefusal(of request: ReplicaRequest, from client: ConnectedClient, because failure: DumpFailure) -> Bool {
         // A replica that reconnects after a lost connection ends its own old dump. This is not a refusal.
         let isReplaced = registry.hasOtherDump(
-            of: request.replicaUUID, serverID: request.serverID, from: client.address, than: client.id)
+            of: request.replicaUUID, serverID: request.serverID, as: client.user, from: client.address, than: client.id)
         guard !isReplaced else { return true }
         return refusals.note(client.reader(of: request), host: client.host, code: failure.packet.code, reason: failure.summary)
     }

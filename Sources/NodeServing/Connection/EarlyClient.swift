@@ -19,14 +19,17 @@ final class EarlyClient: ChannelInboundHandler, RemovableChannelHandler {
     init(_ port: MySQLPort) { self.port = port }
 
     func channelActive(context: ChannelHandlerContext) {
+        guard port.connections.admit(context.channel) else {
+            return refuse(ErrorPacket(.tooManyConnections, "Too many connections"), context)
+        }
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
-        isWaiting = port.add(self) { [loop = context.eventLoop] service in
+        isWaiting = true
+        port.add(self) { [loop = context.eventLoop] service in
             loop.execute {
                 let (client, context) = bound.value
                 client.begin(service, context)
             }
         }
-        guard isWaiting else { return refuse(ErrorPacket(.tooManyConnections, "Too many connections"), context) }
         let timeout = port.phase.value.isShort ? Self.timeout : .zero
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { self.giveUp(context) }
     }

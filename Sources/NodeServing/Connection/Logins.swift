@@ -24,6 +24,8 @@ package final class Logins: Sendable {
     /// Applies to all later logins. Connections stay open.
     package func setAccounts(_ accounts: [String: Account]) { self.accounts.withLock { $0 = accounts } }
 
+    var userCount: Int { accounts.withLock { $0.count } }
+
     /// Whether there are users, but none of their passwords can be decrypted.
     package var refusesAll: Bool { accounts.withLock { !$0.isEmpty && $0.values.allSatisfy { $0.password == nil } } }
 

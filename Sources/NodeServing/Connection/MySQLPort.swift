@@ -1,4 +1,5 @@
 import Common
+import Glibc
 import MySQLClient
 import NIOCore
 import NIOPosix
@@ -23,22 +24,39 @@ package final class MySQLPort: Sendable {
         var channel: (any Channel)?
     }
 
+    /// The most bytes that the kernel takes for a connection before it can send them. Otherwise it would hold megabytes for each reader that
+    /// stalls. Bytes that are on their way do not count, so a distant reader is not slower.
+    private static let maxUnsentBytes: SocketOptionValue = 128 << 10
+
     /// What the node does until it can serve.
     let phase: Reloadable<StartPhase>
+    /// The same as the service's.
+    let connections: ConnectionBudget
     private let shared = Mutex(Shared())
 
-    init(phase: Reloadable<StartPhase>) { self.phase = phase }
+    init(phase: Reloadable<StartPhase>, connections: ConnectionBudget) {
+        self.phase = phase
+        self.connections = connections
+    }
 
     /// - Parameter address: port 0 takes a free one.
     /// - Throws: ``NodeError`` if the port cannot be opened.
-    package static func open(on address: HostPort, group: any EventLoopGroup, phase: Reloadable<StartPhase>) async throws -> MySQLPort {
-        let port = MySQLPort(phase: phase)
+    package static func open(
+        on address: HostPort, group: any EventLoopGroup, phase: Reloadable<StartPhase>,
+        connections: ConnectionBudget = ServingBudget().connections
+    ) async throws -> MySQLPort {
+        let port = MySQLPort(phase: phase, connections: connections)
         let bootstrap = ServerBootstrap(group: group)
-            .serverChannelOption(.backlog, value: 256)
+            .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(AcceptLimiter(connections)) }
+            }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: maxUnsentBytes)
             .childChannelOption(.socketOption(.so_keepalive), value: 1)
-            .childChannelOption(.writeBufferWaterMark, value: .init(low: 512 << 10, high: 1 << 20))
+            // A connection is writable only while the socket has taken everything. So at most one buffer waits for each.
+            .childChannelOption(.writeBufferWaterMark, value: .init(low: 1, high: 1))
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     if let service = port.service {
@@ -81,17 +99,13 @@ package final class MySQLPort: Sendable {
     // MARK: - Clients that wait
 
     /// - Parameter letIn: called once, on any thread, when the client can be served.
-    /// - Returns: false if too many wait already.
-    func add(_ client: EarlyClient, letIn: @escaping @Sendable (MySQLService) -> Void) -> Bool {
-        let (isAdded, service) = shared.withLock { shared in
-            if let service = shared.service { return (true, service) as (Bool, MySQLService?) }
-            guard shared.waiting.count < ReplicaRegistry.maxConnections else { return (false, nil) }
-            shared.waiting[ObjectIdentifier(client)] = letIn
-            return (true, nil)
+    func add(_ client: EarlyClient, letIn: @escaping @Sendable (MySQLService) -> Void) {
+        let service = shared.withLock { shared in
+            if shared.service == nil { shared.waiting[ObjectIdentifier(client)] = letIn }
+            return shared.service
         }
         // The service has started while the client connected.
         if let service { letIn(service) }
-        return isAdded
     }
 
     func remove(_ client: EarlyClient) { shared.withLock { _ = $0.waiting.removeValue(forKey: ObjectIdentifier(client)) } }

@@ -20,6 +20,7 @@ package final class MySQLService: Sendable {
     let hostname: String
     let port: UInt16
     package let logins: Logins
+    let budget: ServingBudget
     private let started = NIODeadline.now()
     private let handshake: Mutex<ServerHandshake.Configuration?>
     /// Waits until this node has applied everything that is committed; false if the cluster cannot be asked.
@@ -40,7 +41,7 @@ package final class MySQLService: Sendable {
     /// - Parameter handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
     package init(
         handshake: ServerHandshake.Configuration?, committed: CommittedLog, catalog: SegmentCatalog, tls: NIOSSLContext, hostname: String,
-        port: UInt16, logins: Logins, logger: Logger
+        port: UInt16, logins: Logins, budget: ServingBudget, logger: Logger
     ) {
         self.handshake = Mutex(handshake)
         self.committed = committed
@@ -49,6 +50,7 @@ package final class MySQLService: Sendable {
         self.hostname = hostname
         self.port = port
         self.logins = logins
+        self.budget = budget
         self.logger = logger
         files = BinlogFiles { error in
             catalog.suspect(error)
@@ -85,7 +87,7 @@ package final class MySQLService: Sendable {
         let isUseless = isolation.withLock { $0.isCutOff } && committed.snapshot.state.executed.isSubset(of: held)
         return isolation.withLock { isolation in
             let count = isolation.counts[request.replicaUUID, default: 0]
-            guard isUseless, count < Self.maxSentOn, isolation.counts.count < ReplicaRegistry.maxConnections else {
+            guard isUseless, count < Self.maxSentOn, isolation.counts.count < ServingBudget.maxConnections else {
                 isolation.counts[request.replicaUUID] = nil
                 return false
             }

@@ -83,7 +83,8 @@ extension ReplicaConnection {
     private func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         // A wrong sequence number in an ACK must not end the dump.
         parser.checksSequence = false
-        let dump = ReplicaDump(stream, request, of: client, service, context, compression: compression) { [self] ending in
+        let dump = ReplicaDump(stream, request, of: client, service, context, compression: compression, isEncrypted: tls != nil) {
+            [self] ending in
             switch ending {
             case .closes: close(context)
             case .takesCommands: endDump()

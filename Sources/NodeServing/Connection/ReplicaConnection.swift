@@ -8,8 +8,7 @@ import NodeBase
 
 /// One connection to the MySQL port: login, commands, and dumps (``ReplicaDump``).
 ///
-/// If a client sends commands and does not read the answers, nothing more is read from it. So the answers that wait take no more memory
-/// than the channel's high-water mark and one answer.
+/// If a client sends commands and does not read the answers, nothing more is read from it. So at most one answer waits.
 final class ReplicaConnection: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -43,8 +42,6 @@ final class ReplicaConnection: ChannelDuplexHandler {
     /// Nil if the connection takes commands.
     var dump: ReplicaDump?
 
-    /// Whether this connection counts as an open one.
-    private var isAdmitted = false
     private var isDraining = false
     /// Whether the pipeline wants to read, but may not because answers wait to be sent.
     private var wantsRead = false
@@ -67,16 +64,12 @@ final class ReplicaConnection: ChannelDuplexHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         client.address = context.remoteAddress?.ipAddress ?? client.address
-        guard service.registry.admit() else {
+        guard service.budget.connections.admit(context.channel) else {
             let error = ErrorPacket(.tooManyConnections, "Too many connections")
-            if service.refusals.note(Refusals.Reader(address: client.address, user: ""), code: error.code, reason: error.message) {
-                service.logger.warning(
-                    "a connection to the MySQL port was refused: too many are open", metadata: ["address": "\(client.address)"])
-            }
+            service.refusals.note(Refusals.Reader(address: client.address, user: ""), code: error.code, reason: error.message)
             send([error.encoded(for: [])], context)
             return close(context)
         }
-        isAdmitted = true
         do { handshake = try Self.makeHandshake(for: client, service) } catch { return close(context) }
         loginDeadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.loginTimeout) {
             if self.phase == .login { self.close(context) }
@@ -154,9 +147,12 @@ final class ReplicaConnection: ChannelDuplexHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if context.channel.isWritable {
-            dump?.pump()
-            takeWaitingCommands(context)
+        // Not at once: the channel would send each answer and call this again, and other connections would never get their turn.
+        if context.channel.isWritable, !isDraining || dump != nil, dump?.isPumping != true {
+            context.eventLoop.assumeIsolated().execute {
+                self.dump?.pump()
+                self.takeWaitingCommands(context)
+            }
         }
         context.fireChannelWritabilityChanged()
     }
@@ -193,7 +189,6 @@ final class ReplicaConnection: ChannelDuplexHandler {
     func close(_ context: ChannelHandlerContext) {
         guard phase != .closed else { return }
         phase = .closed
-        if isAdmitted { service.registry.leave() }
         loginDeadline?.cancel()
         service.registry.remove(client.id)
         if let dump {
@@ -216,7 +211,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
     private func answerLogin(_ action: ServerHandshake.Action, _ context: ChannelHandlerContext) throws {
         func answer() throws {
             perform(action, context)
-            if case .accept = action, let compression = handshake.compression { try startCompression(compression, context) }
+            if phase == .command, let compression = handshake.compression { try startCompression(compression, context) }
         }
         let isRight = handshake.state == .done
         let delay =
@@ -242,22 +237,25 @@ final class ReplicaConnection: ChannelDuplexHandler {
         case .send(let payload): send([payload], context)
         case .startTLS: break
         case .accept(let payloads):
-            send(payloads, context)
+            client.user = handshake.user
+            if !handshake.database.isEmpty { try? session.use(handshake.database) }
+            let limit = service.budget.connectionsOfOneUser(among: service.logins.userCount)
+            guard register(userLimit: limit, context) else { return refuseUser(limit: limit, context) }
+            service.budget.connections.keep(context.channel)
+            // A write may fail and end the connection before it returns.
             phase = .command
+            send(payloads, context)
             loginDeadline?.cancel()
             if handshake.usedOldPassword {
                 service.logger.notice(
                     "a client logged in with an old password, which will stop working",
                     metadata: ["user": "\(handshake.user)", "address": "\(client.address)"])
             }
-            client.user = handshake.user
             client.capabilities = handshake.capabilities
             parser.maxPayloadBytes = .max
             parser.maxKeptBytes = Self.maxCommandBytes
             parser.nextSequence = 0
-            if !handshake.database.isEmpty { try? session.use(handshake.database) }
             for user in ["", client.user] { service.refusals.forget(Refusals.Reader(address: client.address, user: user)) }
-            register(context)
         case .reject(let payload, let error):
             noteRefusedLogin(error)
             send([payload], context)
@@ -265,13 +263,23 @@ final class ReplicaConnection: ChannelDuplexHandler {
         }
     }
 
-    private func register(_ context: ChannelHandlerContext) {
+    private func refuseUser(limit: Int, _ context: ChannelHandlerContext) {
+        let user = LineLogHandler.onOneLine(client.user, upTo: Refusals.maxNameBytes)
+        let error = ErrorPacket(.tooManyUserConnections, "User \(user) has \(limit) connections already (--max-user-connections)")
+        service.budget.onUserLimit(user, limit)
+        service.refusals.note(Refusals.Reader(address: client.address, user: client.user), code: error.code, reason: error.message)
+        fail(error, context)
+    }
+
+    /// - Returns: false if the user has `userLimit` connections already.
+    private func register(userLimit: Int, _ context: ChannelHandlerContext) -> Bool {
         let address = HostPort(host: client.address, port: UInt16(clamping: context.remoteAddress?.port ?? 0))
         let channel = context.channel
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
-        service.registry.add(
+        return service.registry.add(
             ReplicaRegistry.Connection(
                 id: client.id, user: client.user, address: "\(address)", database: session.database, since: .now()),
+            userLimit: userLimit,
             close: { [loop = context.eventLoop] ending in
                 if case .atOnce = ending { return channel.close(promise: nil) }
                 loop.execute {

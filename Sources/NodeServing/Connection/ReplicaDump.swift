@@ -8,7 +8,7 @@ import NodeConsensus
 
 /// A dump on a connection: it sends what the log has, as fast as the reader takes it, and heartbeats when there is nothing.
 ///
-///     let dump = ReplicaDump(stream, request, of: client, service, context, compression: nil) { ending in … }
+///     let dump = ReplicaDump(stream, request, of: client, service, context, compression: nil, isEncrypted: false) { ending in … }
 ///     dump.start()
 ///     // Whenever the socket has room:
 ///     dump.pump()
@@ -47,7 +47,11 @@ final class ReplicaDump {
     private var isServed = false
     /// Whether the stream has nothing to send.
     private var isIdle = false
-    private var isPumping = false
+    private(set) var isPumping = false
+    /// Whether this is one of the dumps that ``LargeBuffers`` counts.
+    private var hasLargeBuffers = false
+    /// Whether the connection takes large writes. With TLS, this needs one of ``ServingBudget/largeTLSBuffers``.
+    private var mayWriteMuch: Bool
     /// The error with which the dump ends after the current event.
     private var farewell: DumpFailure?
     private var sentBytes: UInt64 = 0
@@ -59,7 +63,7 @@ final class ReplicaDump {
     /// - Parameter onEnd: called when the dump is over. It may be called again after ``Ending/closes``.
     init(
         _ stream: ReplicaStream, _ request: ReplicaRequest, of client: ConnectedClient, _ service: MySQLService,
-        _ context: ChannelHandlerContext, compression: CompressionHandler?, onEnd: @escaping (Ending) -> Void
+        _ context: ChannelHandlerContext, compression: CompressionHandler?, isEncrypted: Bool, onEnd: @escaping (Ending) -> Void
     ) {
         self.stream = stream
         self.request = request
@@ -68,13 +72,14 @@ final class ReplicaDump {
         self.context = context
         self.compression = compression
         self.onEnd = onEnd
+        mayWriteMuch = !isEncrypted
     }
 
     func start() {
         guard let stream else { return }
         compression?.isStreaming = true
         register(stream)
-        service.registry.closeOtherDumps(of: request.replicaUUID, serverID: request.serverID, than: client.id)
+        service.registry.closeOtherDumps(of: request.replicaUUID, serverID: request.serverID, as: client.user, than: client.id)
         var metadata = client.metadata
         metadata["server_id"] = "\(request.serverID)"
         metadata["server_uuid"] = "\(request.replicaUUID)"
@@ -116,6 +121,7 @@ final class ReplicaDump {
     /// Takes back what ``start()`` has set up. The connection has ended, or takes commands again.
     func stop() {
         stream = nil
+        giveBackLargeBuffers()
         compression?.isStreaming = false
         for timer in timers { timer.cancel() }
         timers = []
@@ -128,7 +134,11 @@ final class ReplicaDump {
     func pump() {
         guard !isPumping, let stream else { return }
         isPumping = true
-        defer { isPumping = false }
+        defer {
+            isPumping = false
+            if isIdle, context.channel.isWritable { giveBackLargeBuffers() }
+            if !hasLargeBuffers { stream.cursor.reader.releaseBuffer() }
+        }
         isIdle = false
         var buffersLeft = compression == nil ? Self.buffersPerTurn : Self.compressedBuffersPerTurn
         do {
@@ -140,7 +150,9 @@ final class ReplicaDump {
                 }
                 if let farewell, stream.isBetweenEvents { return end(stream, with: farewell) }
                 buffersLeft -= 1
-                var buffer = context.channel.allocator.buffer(capacity: ReplicaStream.fillBytes + (4 << 10))
+                stream.writer.fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
+                // The last event may begin just before the buffer is full.
+                var buffer = context.channel.allocator.buffer(capacity: 2 * stream.writer.fillBytes)
                 let filling = Result { try stream.fill(&buffer) }
                 let isDone = (try? filling.get()) == .caughtUp
                 // If the node stops, this is not all that there is. So the reader does not get an EOF.
@@ -156,7 +168,10 @@ final class ReplicaDump {
                     isServed = true
                     service.refusals.forget(client.reader(of: request))
                 }
-                guard isDone else { continue }
+                guard isDone else {
+                    takeLargeBuffers()
+                    continue
+                }
                 if endsHere { return closeOnceSent() }
                 if request.isNonBlocking { return onEnd(.takesCommands) }
                 isIdle = true
@@ -173,6 +188,20 @@ final class ReplicaDump {
             self.stream = nil
             closeOnceSent()
         }
+    }
+
+    private func takeLargeBuffers() {
+        guard !hasLargeBuffers, stream != nil, sentBytes >= LargeBuffers.minSentBytes else { return }
+        hasLargeBuffers = service.budget.largeBuffers.take()
+        let tlsBuffers = service.budget.largeTLSBuffers
+        guard hasLargeBuffers, !mayWriteMuch, tlsBuffers.take() else { return }
+        mayWriteMuch = true
+        context.channel.closeFuture.whenComplete { _ in tlsBuffers.giveBack() }
+    }
+
+    private func giveBackLargeBuffers() {
+        if hasLargeBuffers { service.budget.largeBuffers.giveBack() }
+        hasLargeBuffers = false
     }
 
     private func send(_ buffer: ByteBuffer, of stream: ReplicaStream) {
@@ -225,6 +254,7 @@ final class ReplicaDump {
 
     /// Ends the connection if the reader has accepted nothing for `net_write_timeout`, as MySQL does.
     private func checkReader() {
+        if !context.channel.isWritable { stream?.cursor.reader.releaseBuffer() }
         guard let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes),
             progress.isStuck(sentBytes: sentBytes, waitingBytes: waiting)
         else { return }

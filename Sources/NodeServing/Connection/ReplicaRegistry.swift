@@ -59,8 +59,9 @@ package final class ReplicaRegistry: Sendable {
         /// - Parameters:
         ///   - uuid: the replica's server_uuid; a client that has none is known by its server_id.
         ///   - serverID: 0 for tools, of which there may be many.
-        func isDump(of uuid: String, serverID: UInt32) -> Bool {
-            guard isDumping, serverUUID == uuid else { return false }
+        ///   - user: any client can name any server_uuid, so a client of another user is not the same replica.
+        func isDump(of uuid: String, serverID: UInt32, as user: String) -> Bool {
+            guard isDumping, self.user == user, serverUUID == uuid else { return false }
             return !uuid.isEmpty || serverID != 0 && self.serverID == serverID
         }
     }
@@ -109,7 +110,6 @@ package final class ReplicaRegistry: Sendable {
     private struct Shared {
         var entries: [UInt32: Entry] = [:]
         var nextID: UInt32 = 1
-        var open = 0
         /// What readers were sent in dumps that have ended.
         var ended: [Reader: Sent] = [:]
 
@@ -132,25 +132,7 @@ package final class ReplicaRegistry: Sendable {
     private static let memory = TimeAmount.hours(24)
     private static let maxReaders = 1000
 
-    /// More connections than this are refused, logged in or not.
-    static let maxConnections = 1000
-
     private let shared = Mutex(Shared())
-
-    /// Counts a connection that has been accepted; false if there are too many.
-    func admit() -> Bool {
-        shared.withLock { shared in
-            guard shared.open < Self.maxConnections else { return false }
-            shared.open += 1
-            return true
-        }
-    }
-
-    /// An admitted connection has ended.
-    func leave() { shared.withLock { $0.open -= 1 } }
-
-    /// The number of open connections, logged in or not.
-    var openCount: Int { shared.withLock { $0.open } }
 
     /// A number that no open connection has.
     func makeID() -> UInt32 {
@@ -163,8 +145,17 @@ package final class ReplicaRegistry: Sendable {
     package var connections: [Connection] { shared.withLock { $0.entries.values.map(\.connection) }.sorted { $0.id < $1.id } }
     package var count: Int { shared.withLock { $0.entries.count } }
 
-    func add(_ connection: Connection, close: @escaping @Sendable (Ending) -> Void) {
-        shared.withLock { $0.entries[connection.id] = Entry(connection: connection, close: close) }
+    /// - Returns: false, and adds nothing, if the connection's user has `userLimit` connections already.
+    @discardableResult
+    func add(_ connection: Connection, userLimit: Int = .max, close: @escaping @Sendable (Ending) -> Void) -> Bool {
+        shared.withLock { shared in
+            let entries = shared.entries.count
+            guard entries < userLimit || shared.entries.values.count(where: { $0.connection.user == connection.user }) < userLimit else {
+                return false
+            }
+            shared.entries[connection.id] = Entry(connection: connection, close: close)
+            return true
+        }
     }
 
     func remove(_ id: UInt32) {
@@ -203,9 +194,10 @@ package final class ReplicaRegistry: Sendable {
     func isDumping(_ id: UInt32) -> Bool { shared.withLock { $0.entries[id]?.connection.isDumping ?? false } }
 
     /// Whether a dump of this replica runs on another connection from the same address.
-    func hasOtherDump(of uuid: String, serverID: UInt32, from host: String, than id: UInt32) -> Bool {
+    func hasOtherDump(of uuid: String, serverID: UInt32, as user: String, from host: String, than id: UInt32) -> Bool {
         connections.contains {
-            $0.id != id && $0.isDump(of: uuid, serverID: serverID) && $0.serverID == serverID && HostPort(parsing: $0.address)?.host == host
+            $0.id != id && $0.isDump(of: uuid, serverID: serverID, as: user) && $0.serverID == serverID
+                && HostPort(parsing: $0.address)?.host == host
         }
     }
 
@@ -217,9 +209,9 @@ package final class ReplicaRegistry: Sendable {
     }
 
     /// Ends other dumps of the same replica: it has reconnected and the old connection is dead, or another replica has the same identity.
-    func closeOtherDumps(of uuid: String, serverID: UInt32, than id: UInt32) {
+    func closeOtherDumps(of uuid: String, serverID: UInt32, as user: String, than id: UInt32) {
         let others = shared.withLock { shared in
-            shared.entries.values.filter { $0.connection.id != id && $0.connection.isDump(of: uuid, serverID: serverID) }
+            shared.entries.values.filter { $0.connection.id != id && $0.connection.isDump(of: uuid, serverID: serverID, as: user) }
         }
         for other in others { other.close(.replaced) }
     }

@@ -11,6 +11,8 @@ final class DumpWriter {
 
     var replica: ReplicaPosition
     var packets: EventPacketWriter
+    /// Bytes of packets that a buffer aims for. A longer event is written in pieces. It may change between buffers.
+    var fillBytes = ReplicaStream.fillBytes
     /// Whether the reader must get ``LogCursor/fileHead`` before anything else of the file.
     var isHeadDue = true
     /// Whether the last event that was sent is followed by others of its transaction.
@@ -62,7 +64,7 @@ final class DumpWriter {
             cursor.position.file == replica.file
         else { return 0 }
         let run = packets.copyRun(
-            of: bytes, aimingFor: ReplicaStream.fillBytes - output.readableBytes, stopsAtPayloads: request.expandsPayloads, into: &output)
+            of: bytes, aimingFor: fillBytes - output.readableBytes, stopsAtPayloads: request.expandsPayloads, into: &output)
         guard run.eventBytes > 0 else { return 0 }
         isInTransaction = true
         cursor.position.offset += UInt64(run.eventBytes)
@@ -80,7 +82,7 @@ final class DumpWriter {
     /// packet for 128 KiB of events. A replica that has caught up is asked for the last transaction of each buffer, as in MySQL.
     func askForACK(before next: EventType, in output: inout ByteBuffer) -> Bool {
         let isFileEvent = next == .rotate || next == .formatDescription
-        guard isFileEvent || (next.opensGroup && output.readableBytes >= ReplicaStream.fillBytes / 2) else { return false }
+        guard isFileEvent || (next.opensGroup && output.readableBytes >= fillBytes / 2) else { return false }
         isInTransaction = false
         packets.askForACK(in: &output)
         return packets.hasAskedForACK

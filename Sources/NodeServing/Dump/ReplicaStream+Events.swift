@@ -10,7 +10,7 @@ extension ReplicaStream {
         let first = try cursor.reader.peekEvent()
         let length = Int(first.eventLength)
         if first.type == .transactionPayload, try beginExpansion(first, into: &output) { return }
-        if length > SegmentReader.bufferBytes { return try beginLargeEvent(first, into: &output) }
+        if length > writer.fillBytes { return try beginLargeEvent(first, into: &output) }
         try cursor.reader.withPayload(atLeast: length) { bytes in try copy(bytes, into: &output) }
     }
 
@@ -19,7 +19,7 @@ extension ReplicaStream {
         var consumed = 0
         while consumed < bytes.byteCount {
             let rest = bytes.extracting(consumed..<bytes.byteCount)
-            let isFull = output.readableBytes >= Self.fillBytes
+            let isFull = output.readableBytes >= writer.fillBytes
             let copied = isFull ? 0 : writer.copyRun(rest, into: &output)
             if copied > 0 {
                 consumed += copied
@@ -29,7 +29,9 @@ extension ReplicaStream {
             let header = try EventHeader(decoding: rest)
             if request.asksForACKs, writer.askForACK(before: header.type, in: &output) { return consumed }
             let length = Int(header.eventLength)
-            guard !isFull, length <= rest.byteCount, consumed == 0 || !request.expandsPayloads || header.type != .transactionPayload else {
+            guard !isFull, length <= min(rest.byteCount, writer.fillBytes),
+                consumed == 0 || !request.expandsPayloads || header.type != .transactionPayload
+            else {
                 break
             }
             let event = rest.extracting(0..<length)
@@ -60,13 +62,15 @@ extension ReplicaStream {
         let isLast = header.type == .transactionPayload || (!cursor.isInRun && UInt64(length) == cursor.reader.payloadRemaining)
         writer.packets.begin(eventBytes: length, asksForACK: request.asksForACKs && isLast, into: &output)
         writer.isInTransaction = true
+        if header.timestamp != 0 { writer.lastTimestamp = header.timestamp }
         cursor.position.offset += UInt64(length)
         writer.replica.offset = cursor.position.offset
     }
 
-    /// Copies a part of an event that is larger than the read buffer.
+    /// Copies a part of an event that is larger than a buffer.
     func copyLargeEvent(into output: inout ByteBuffer) throws {
-        try cursor.reader.withPayload(atLeast: 1) { bytes in writer.packets.writePiece(bytes, into: &output) }
+        let room = writer.fillBytes - output.readableBytes
+        try cursor.reader.withPayload(atLeast: 1) { bytes in writer.packets.writePiece(bytes.extracting(first: room), into: &output) }
     }
 
     /// Begins to replace a compressed transaction with its events, if the reader wants that and gets the transaction at all.
@@ -98,7 +102,7 @@ extension ReplicaStream {
     func copyEvents(of expansion: PayloadExpansion, into output: inout ByteBuffer) throws {
         try cursor.reader.withPayload { bytes in
             var input = ByteReader(bytes.extracting(first: Int(min(UInt64(bytes.byteCount), expansion.compressedBytesLeft))))
-            while output.readableBytes < Self.fillBytes, let header = try expansion.next(&input) {
+            while output.readableBytes < writer.fillBytes, let header = try expansion.next(&input) {
                 writer.packets.write(expansion.event.span.bytes, into: &output)
                 if header.timestamp != 0 { writer.lastTimestamp = header.timestamp }
             }

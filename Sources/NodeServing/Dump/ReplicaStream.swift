@@ -15,8 +15,10 @@ import NodeConsensus
 ///
 /// It drives three parts: ``LogCursor`` reads, ``EventSelection`` selects, and ``DumpWriter`` writes.
 final class ReplicaStream {
-    /// Bytes of packets that one call of ``fill(_:)`` aims for.
+    /// Bytes of packets that one call of ``fill(_:)`` aims for, with large buffers. It must not be more than a segment's reader holds.
     static let fillBytes = 256 << 10
+    /// The same with small buffers.
+    static let smallFillBytes = 60 << 10
     /// Bytes of segment files that one call of ``fill(_:)`` reads at most, apart from one entry or buffer. The log can have long parts that the
     /// reader already has.
     static let walkBytes: UInt64 = 2 << 20
@@ -65,7 +67,7 @@ final class ReplicaStream {
 
     // MARK: - Filling
 
-    /// Appends packets to an empty buffer until it has ``fillBytes``, ``walkBytes`` were read, nothing visible is left, or the last event
+    /// Appends packets to an empty buffer until it is full, ``walkBytes`` were read, nothing visible is left, or the last event
     /// asks for an ACK.
     func fill(_ output: inout ByteBuffer) throws -> Progress {
         writer.packets.beginBuffer()
@@ -84,7 +86,7 @@ final class ReplicaStream {
 
     private func copyEntries(into output: inout ByteBuffer) throws -> Progress {
         var walkedBytes: UInt64 = 0
-        while output.readableBytes < Self.fillBytes, walkedBytes < Self.walkBytes, !writer.packets.hasAskedForACK {
+        while output.readableBytes < writer.fillBytes, walkedBytes < Self.walkBytes, !writer.packets.hasAskedForACK {
             let (before, place) = (cursor.segment.firstIndex, cursor.reader.offset)
             defer { if cursor.segment.firstIndex == before { walkedBytes += cursor.reader.offset - place } }
             if writer.packets.eventBytesLeft > 0 {

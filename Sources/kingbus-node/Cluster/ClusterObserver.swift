@@ -22,6 +22,7 @@ struct ClusterObserver: Sendable {
     let mysql: MySQLService
     let diskGuard: DiskGuard
     let repair: Repair
+    let budgets: Budgets
     /// The certificates that the options name.
     let certificates: Reloadable<[CertificateDates]>
     /// The last reports of the other members.
@@ -138,6 +139,7 @@ struct ClusterObserver: Sendable {
                     message: "the disk of \(log.directory) has not finished a write for \(log.stalledNanoseconds / 1_000_000_000) s",
                     hint: "Check the disk. The node ends after \(DiskGuard.maxStallNanoseconds / 1_000_000_000) s if it does not go on."))
         }
+        alerts += budgets.reached.alerts()
         alerts += certificates.value.compactMap { $0.alert(at: Int64(UnixTime.now.seconds)) }
         alerts += repair.status.damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter) }
         guard isLeader else { return alerts }

@@ -21,6 +21,8 @@ struct NodeConfiguration: Sendable {
     var peerAdvertise: HostPort
     var mysqlListen: HostPort
     var mysqlAdvertise: HostPort
+    /// At least 1; nil if the option was not given.
+    var maxUserConnections: Int?
     var adminListen: HostPort
     var adminAdvertise: HostPort
     /// Nil if this node is alone, or joins a cluster.

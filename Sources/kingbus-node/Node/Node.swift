@@ -15,7 +15,6 @@ import NodeUpstream
 import Raft
 import ServiceLifecycle
 import Synchronization
-import ToolArguments
 import UnixSignals
 
 /// A running node. Creates its parts, connects them, and shuts them down in order.
@@ -58,7 +57,6 @@ final class Node: AdminBackend, Sendable {
     static func run(_ configuration: NodeConfiguration, reread: @escaping @Sendable () throws -> NodeConfiguration) async throws {
         LineLogHandler.setLevel(configuration.logLevel)
         let logger = Logger(label: "kingbus", factory: { _ in LineLogHandler() })
-        OpenFiles.raiseLimit()
         try LogOpening.checkIsFree(configuration)
         // Open the ports before the log. If one cannot be opened, nothing has been written yet, and clients can connect early.
         let ports = try await NodePorts.open(configuration, logger)
@@ -100,7 +98,7 @@ final class Node: AdminBackend, Sendable {
                 spoolDirectory: log.spoolDirectory, startSet: configuration.startSet, address: configuration.mysqlAdvertise), logger: logger
         )
         failover = Failover(consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise, logger: logger)
-        mysql = try Self.makeService(configuration, committed, log, state, sealer, logger)
+        mysql = try Self.makeService(configuration, committed, log, state, sealer, ports.budgets.serving, logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
@@ -120,7 +118,7 @@ final class Node: AdminBackend, Sendable {
 
         observer = ClusterObserver(
             configuration: configuration, identity: identity, log: log, sealer: sealer, consensus: consensus, peers: peers,
-            upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard, repair: repair,
+            upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard, repair: repair, budgets: ports.budgets,
             certificates: Reloadable((try? configuration.certificates()) ?? []))
         proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
         membership = MembershipMonitor(
@@ -141,7 +139,8 @@ final class Node: AdminBackend, Sendable {
     private static let readersDeadline = TimeAmount.seconds(10)
 
     private static func makeService(
-        _ configuration: NodeConfiguration, _ committed: CommittedLog, _ log: Log, _ state: LogState, _ sealer: Sealer, _ logger: Logger
+        _ configuration: NodeConfiguration, _ committed: CommittedLog, _ log: Log, _ state: LogState, _ sealer: Sealer,
+        _ budget: ServingBudget, _ logger: Logger
     ) throws -> MySQLService {
         let accounts = sealer.accounts(state.settings)
         if !configuration.mysqlListen.isLoopback, !configuration.isInsecure {
@@ -157,7 +156,7 @@ final class Node: AdminBackend, Sendable {
             tls: try configuration.mysqlContext(),
             hostname: configuration.name, port: configuration.mysqlListen.port,
             logins: Logins(accounts: accounts, allowsAnyone: configuration.mysqlListen.isLoopback || configuration.isInsecure),
-            logger: logger)
+            budget: budget, logger: logger)
     }
 
     /// The settings for new connections to the MySQL port.
@@ -219,6 +218,7 @@ final class Node: AdminBackend, Sendable {
         }
         handlers.segment = { [repair] in repair.offer($0) }
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }
+        handlers.crowded = ports.budgets.notePeerLimit
         handlers.outdated = { NodeFailure().refuse($0.message) }
         handlers.unreadable = { NodeFailure().end("this node cannot read the leader's log: \($0.reason)") }
         let reporter = Reporter(loop: ports.serving.next()) { [self] in tick() }
@@ -279,6 +279,7 @@ final class Node: AdminBackend, Sendable {
 
     /// Runs the periodic jobs of the parts, and sends this node's report: once a second, and after changes that other members must know.
     private func tick() {
+        ports.budgets.check()
         reportRole()
         consensus.loop.execute { [self] in
             leadership.updateMayVote()

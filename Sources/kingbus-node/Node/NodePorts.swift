@@ -4,6 +4,7 @@ import NIOPosix
 import NodeAdmin
 import NodeBase
 import NodeServing
+import ToolArguments
 
 /// The ports for clients. They are opened before the node is made.
 struct NodePorts: Sendable {
@@ -12,6 +13,7 @@ struct NodePorts: Sendable {
 
     /// What the node is doing until it can serve. Clients get this as the reason.
     let phase: Reloadable<StartPhase>
+    let budgets: Budgets
     let admin: AdminPort
     let mysql: MySQLPort
     /// Loops for the connections to the MySQL port.
@@ -20,12 +22,19 @@ struct NodePorts: Sendable {
     /// - Throws: ``NodeError`` if one of the ports cannot be opened.
     static func open(_ configuration: NodeConfiguration, _ logger: Logger) async throws -> NodePorts {
         let phase = Reloadable(StartPhase.opening)
+        // The log is opened after the ports, and early clients must leave it a file for each segment.
+        let segments = ProcessUsage.fileCount(in: configuration.dataDirectory + "/segments") ?? 0
+        let budgets = Budgets(
+            files: OpenFileBudget(limit: Int(clamping: OpenFiles.raiseLimit())), otherFiles: (ProcessUsage.openFiles ?? 0) + segments,
+            userConnections: configuration.maxUserConnections, logger: logger)
         let admin = try await AdminPort.open(
             AdminServer(
                 listen: configuration.adminListen, tokens: try AdminTokens(configuration),
-                tls: try configuration.adminTLS.map { try $0.serverConfiguration() }, phase: phase, logger: logger))
+                tls: try configuration.adminTLS.map { try $0.serverConfiguration() }, phase: phase, connections: budgets.admin,
+                logger: logger))
         let serving = MultiThreadedEventLoopGroup(numberOfThreads: servingThreads)
-        let mysql = try await MySQLPort.open(on: configuration.mysqlListen, group: serving, phase: phase)
-        return NodePorts(phase: phase, admin: admin, mysql: mysql, serving: serving)
+        let mysql = try await MySQLPort.open(
+            on: configuration.mysqlListen, group: serving, phase: phase, connections: budgets.serving.connections)
+        return NodePorts(phase: phase, budgets: budgets, admin: admin, mysql: mysql, serving: serving)
     }
 }

@@ -1,7 +1,7 @@
 import FoundationEssentials
 import Glibc
 
-/// The processor time and the memory that this process uses.
+/// The processor time, the memory and the files that this process uses.
 struct ProcessUsage: Hashable, Sendable {
     /// User and system time.
     var processorSeconds: Double
@@ -14,5 +14,20 @@ struct ProcessUsage: Hashable, Sendable {
         return ProcessUsage(
             processorSeconds: Double(clock()) / 1e6,
             residentBytes: (pages.flatMap { UInt64($0) } ?? 0) * UInt64(getpagesize()))
+    }
+
+    /// The number of open files and sockets; nil if it cannot be read.
+    static var openFiles: Int? {
+        // The list contains the descriptor with which it is read.
+        fileCount(in: "/proc/self/fd").map { $0 - 1 }
+    }
+
+    /// Nil if the directory cannot be read.
+    static func fileCount(in path: String) -> Int? {
+        guard let directory = opendir(path) else { return nil }
+        defer { closedir(directory) }
+        var count = 0
+        while let entry = readdir(directory) { if entry.pointee.d_name.0 != UInt8(ascii: ".") { count += 1 } }
+        return count
     }
 }

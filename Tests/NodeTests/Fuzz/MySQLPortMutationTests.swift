@@ -186,7 +186,7 @@ import Testing
     private func check(_ left: inout [Weak]) {
         #expect(left.count { $0.connection != nil } == 0)
         #expect(service.registry.count == 0 && switching.registry.count == 0 && asking.registry.count == 0)
-        #expect(service.registry.openCount == 0 && switching.registry.openCount == 0 && asking.registry.openCount == 0)
+        #expect(service.openCount == 0 && switching.openCount == 0 && asking.openCount == 0)
         #expect(fixture.committed.readerCount == 0)
         left.removeAll()
     }

@@ -3,6 +3,7 @@ import NIOEmbedded
 import Raft
 import Testing
 
+@testable import NodeBase
 @testable import NodePeers
 
 /// How long the peer port waits for clients, and how many it accepts. The tests control the clock.
@@ -46,9 +47,12 @@ import Testing
 
     @Test func `strangers cannot take all places`() throws {
         let port = try PeerPort()
+        let crowds = Reloadable(0)
+        port.peers.handlers.crowded = { crowds.set(crowds.value + 1) }
         let strangers = try (0..<Peers.maxStrangers).map { _ in try port.connect() }
         // The node closes the connection of one stranger to accept a member or another stranger.
         let member = try port.member(0)
+        #expect(crowds.value == 1)
         #expect(member.isActive && strangers.count(where: \.isActive) == Peers.maxStrangers - 1)
         let more = try (0..<Peers.maxStrangers).map { _ in try port.connect() }
         #expect(member.isActive && (strangers + more).count(where: \.isActive) == Peers.maxStrangers)

@@ -116,7 +116,8 @@ import Testing
         let plain = command(.query(Array("SELECT 1".utf8)))
         _ = try? client.channel.writeInbound(ByteBuffer(bytes: plain + plain))
         #expect(!client.isOpen)
-        #expect(service.registry.openCount == 0)
+        client.close()
+        #expect(service.openCount == 0)
     }
 
     @Test func `commands wait compressed while their answers cannot be sent`() throws {

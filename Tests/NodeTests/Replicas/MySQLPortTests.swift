@@ -10,6 +10,7 @@ import Testing
 
 @Suite struct MySQLPortTests {
     private let phase = Reloadable(StartPhase.opening)
+    private let connections = ConnectionBudget(limit: 2)
 
     /// A client's connection to the port, without a socket.
     private func client(of port: MySQLPort) throws -> EmbeddedChannel {
@@ -37,22 +38,22 @@ import Testing
     @Test func `a client that comes early is greeted once the node can serve`() throws {
         let fixture = try LogFixture()
         let service = try PortClient.service(fixture)
-        let port = MySQLPort(phase: phase)
+        let port = MySQLPort(phase: phase, connections: connections)
         let early = try client(of: port)
         #expect(try received(early).isEmpty && !port.isServing)
         port.serve(service)
         let greeting = try #require(try received(early).first)
         #expect(try HandshakeV10(decoding: greeting.bytes.span.bytes).serverVersion == "8.4.0-kingbus")
-        #expect(service.registry.openCount == 1)
+        #expect(service.openCount == 1)
         // From now on, only the deadline for the login applies.
         early.embeddedEventLoop.advanceTime(by: EarlyClient.timeout)
         #expect(early.isActive)
         early.embeddedEventLoop.advanceTime(by: ReplicaConnection.loginTimeout)
-        #expect(!early.isActive && service.registry.openCount == 0)
+        #expect(!early.isActive && service.openCount == 0)
     }
 
     @Test func `a client that has waited for long gets an error that health checks do not take for life`() throws {
-        let port = MySQLPort(phase: phase)
+        let port = MySQLPort(phase: phase, connections: connections)
         let patient = try client(of: port)
         patient.embeddedEventLoop.advanceTime(by: EarlyClient.timeout - .milliseconds(1))
         #expect(try received(patient).isEmpty && patient.isActive)
@@ -68,21 +69,17 @@ import Testing
     }
 
     @Test func `a client that sends something before the greeting gets the error at once`() throws {
-        let channel = try client(of: MySQLPort(phase: phase))
+        let channel = try client(of: MySQLPort(phase: phase, connections: connections))
         try channel.writeInbound(ByteBuffer(bytes: [1, 0, 0, 1, 0]))
         try expectRefusal(channel, .cannotConnect, "it opens its log")
     }
 
-    @Test func `only so many clients may wait, and those that leave make room`() throws {
-        let port = MySQLPort(phase: phase)
-        let first = try client(of: port)
-        let others = (1..<ReplicaRegistry.maxConnections).map { _ in EarlyClient(port) }
-        #expect(others.allSatisfy { port.add($0) { _ in } })
-        try expectRefusal(try client(of: port), .tooManyConnections, "Too many connections")
-        first.close(promise: nil)
-        first.embeddedEventLoop.run()
-        let next = try client(of: port)
-        #expect(try received(next).isEmpty && next.isActive)
+    @Test func `only so many clients may wait, and the oldest makes room`() throws {
+        let port = MySQLPort(phase: phase, connections: connections)
+        let (first, second, next) = (try client(of: port), try client(of: port), try client(of: port))
+        #expect(try [first, second, next].allSatisfy { try received($0).isEmpty })
+        #expect([first, second, next].map(\.isActive) == [false, true, true])
+        second.close(promise: nil)
         next.close(promise: nil)
     }
 

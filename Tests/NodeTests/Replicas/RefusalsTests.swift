@@ -111,8 +111,9 @@ import Testing
         var dump = ReplicaRegistry.Connection(id: 2, user: "repl", address: "10.0.0.9:4000", database: nil, since: now)
         (dump.activity, dump.serverUUID, dump.serverID) = (.streaming, uuid, serverID)
         registry.add(dump, close: { _ in })
-        #expect(registry.hasOtherDump(of: uuid, serverID: serverID, from: "10.0.0.9", than: 3) == isSame)
-        #expect(!registry.hasOtherDump(of: uuid, serverID: 8, from: "10.0.0.9", than: 3))
+        #expect(registry.hasOtherDump(of: uuid, serverID: serverID, as: "repl", from: "10.0.0.9", than: 3) == isSame)
+        #expect(!registry.hasOtherDump(of: uuid, serverID: 8, as: "repl", from: "10.0.0.9", than: 3))
+        #expect(!registry.hasOtherDump(of: uuid, serverID: serverID, as: "cdc", from: "10.0.0.9", than: 3))
     }
 
     @Test func `a node that is cut off grants every ninth request, also if the log must be read for it`() async throws {

@@ -35,11 +35,11 @@ import Testing
 
     @Test func `a login leaves its mark in the registry, and its end removes it`() throws {
         let client = try PortClient(service)
-        #expect((service.registry.openCount, service.registry.count) == (1, 0))
+        #expect((service.openCount, service.registry.count) == (1, 0))
         #expect(client.logIn())
         #expect(service.registry.connections.map(\.user) == ["repl"])
         client.close()
-        #expect((service.registry.openCount, service.registry.count) == (0, 0))
+        #expect((service.openCount, service.registry.count) == (0, 0))
         #expect(client.connection == nil)
     }
 
@@ -149,7 +149,7 @@ import Testing
         #expect(client.isOpen)
         loop.advanceTime(by: .seconds(50))
         #expect(!client.isOpen)
-        #expect(service.registry.openCount == 0)
+        #expect(service.openCount == 0)
         #expect(service.refusals.all().map(\.reason) == ["it has taken nothing for 100 s (net_write_timeout)"])
     }
 
@@ -276,7 +276,7 @@ import Testing
         #expect(error.message.hasPrefix("A replica with the same server_uuid/server_id as this replica has connected to the source"))
         #expect(clients.map(\.isOpen) == [false, true])
         clients[1].close()
-        #expect(service.registry.openCount == 0)
+        #expect(service.openCount == 0)
     }
 
     @Test func `a dump that waits for a position that does not exist ends with MySQL's error`() throws {
@@ -324,23 +324,6 @@ import Testing
         #expect(!client.isOpen)
     }
 
-    @Test func `one connection too many gets an error`() throws {
-        var taken = 0
-        while service.registry.admit() { taken += 1 }
-        #expect(taken == ReplicaRegistry.maxConnections)
-        let client = try PortClient(service)
-        #expect(!client.isOpen)
-        let refusal = try #require(client.first.first).bytes
-        let error = try ErrorPacket(decoding: refusal.span.bytes)
-        #expect(error.code == .tooManyConnections)
-        #expect(client.first.first?.sequence == 0)
-        service.registry.leave()
-        let next = try PortClient(service)
-        #expect(next.logIn())
-        next.close()
-        #expect(service.registry.openCount == ReplicaRegistry.maxConnections - 1)
-    }
-
     @Test func `only its own user can kill a connection`() throws {
         let client = try PortClient(service)
         #expect(client.logIn())
@@ -364,7 +347,7 @@ import Testing
         let client = try PortClient(service)
         client.channel.embeddedEventLoop.advanceTime(by: ReplicaConnection.loginTimeout)
         #expect(!client.isOpen)
-        #expect(service.registry.openCount == 0)
+        #expect(service.openCount == 0)
         let other = try PortClient(service)
         #expect(other.logIn())
         other.channel.embeddedEventLoop.advanceTime(by: ReplicaConnection.loginTimeout)
@@ -444,7 +427,7 @@ private final class StallAfterLargeWrite: ChannelOutboundHandler, @unchecked Sen
     private var hasStalled = false
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        let isLarge = unwrapOutboundIn(data).readableBytes > 100_000
+        let isLarge = unwrapOutboundIn(data).readableBytes > 50_000
         context.write(data, promise: promise)
         guard isLarge, !hasStalled, let channel = context.channel as? EmbeddedChannel else { return }
         hasStalled = true

@@ -613,6 +613,29 @@ extension ReplicaStreamTests {
         if !isBeating { #expect(received.count == 7) }
     }
 
+    @Test(arguments: ["", "2:5-6"])
+    func `small buffers give the same bytes as large ones, also if nothing that was read ahead is kept`(held: String) throws {
+        var file = SourceFile("b.000001")
+        try fixture.append([file.format()])
+        _ = file.previousGTIDs(GTIDSet())
+        for (number, size) in zip(UInt64(1)..., [100, 59_000, 61_400, 62_000, 130_000, 255_000, 270_000, 700_000]) {
+            try fixture.append(file.transaction(number, rowBytes: [size, 1000, size]))
+        }
+        let small = try stream(held)
+        small.writer.fillBytes = ReplicaStream.smallFillBytes
+        var received: [UInt8] = []
+        var progress = ReplicaStream.Progress.more
+        while progress == .more {
+            var buffer = ByteBuffer()
+            progress = try small.fill(&buffer)
+            #expect(buffer.readableBytes <= 128 << 10)
+            received += buffer.readableBytesView
+            small.cursor.reader.releaseBuffer()
+        }
+        let isSame = try received == bytes(stream(held))
+        #expect(isSame)
+    }
+
     @Test func `a heartbeat in the middle of a held transaction does not hide the rest of it`() throws {
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])

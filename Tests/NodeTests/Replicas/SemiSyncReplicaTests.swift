@@ -103,6 +103,16 @@ import Testing
         #expect(requests.count > 5 && requests.count < 3 * Int(file.position) / ReplicaStream.fillBytes)
     }
 
+    @Test mutating func `with small buffers, events of all sizes are received and acknowledged`() throws {
+        let sizes = [100, 59_000, 61_400, 62_000, 130_000, 255_000, 270_000]
+        for (number, size) in zip(UInt64(1)..., sizes) { try fixture.append(file.transaction(number, rowBytes: [size, 1000, size])) }
+        let stream = try stream()
+        stream.writer.fillBytes = ReplicaStream.smallFillBytes
+        var assembler = DumpAssembler(replica.assemblerStart(), isSemiSync: true)
+        let last = try pass(stream, to: &assembler).last
+        #expect(last?.transactions == UInt64(sizes.count) && last?.end == UpstreamPosition(file: file.name, offset: file.position))
+    }
+
     @Test mutating func `a reader that does not wait for more is asked for no ACK`() throws {
         try fixture.append(file.transaction(1))
         var assembler = DumpAssembler(replica.assemblerStart(), isSemiSync: true)

@@ -21,6 +21,7 @@ final class PortClient {
     private(set) var greeting: HandshakeV10?
     /// The sequence number of the next packet of a login.
     private(set) var sequence: UInt8 = 0
+    private let user: String
     /// The compression that the login asks for. It begins after the login.
     private let compression: PacketCompression.Algorithm?
     private var compressor: PacketCompressor?
@@ -30,19 +31,21 @@ final class PortClient {
     static func service(
         _ fixture: LogFixture, requiredPlugin: AuthPlugin? = nil, asksForPassword: Bool = false,
         logins: Logins = Logins(accounts: [user: Account(password: PasswordVerifier(password))], allowsAnyone: false),
-        tls: NIOSSLContext = tls, requiresCertificate: Bool = false
+        tls: NIOSSLContext = tls, requiresCertificate: Bool = false, budget: ServingBudget = ServingBudget()
     ) throws -> MySQLService {
         let handshake = try ServerHandshake.Configuration(
             serverVersion: "8.4.0-kingbus", offersTLS: true, requiresTLS: requiresCertificate, requiresCertificate: requiresCertificate,
             requiredPlugin: requiredPlugin, asksForPassword: asksForPassword, keyPair: ServerKeyPair(keyPair))
         return MySQLService(
             handshake: handshake, committed: fixture.committed, catalog: fixture.log.catalog, tls: tls, hostname: "n1", port: 3307,
-            logins: logins, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
+            logins: logins, budget: budget, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
     }
 
     init(
-        _ service: MySQLService, before: (any ChannelHandler & Sendable)? = nil, compression: PacketCompression.Algorithm? = nil
+        _ service: MySQLService, before: (any ChannelHandler & Sendable)? = nil, compression: PacketCompression.Algorithm? = nil,
+        user: String = PortClient.user
     ) throws {
+        self.user = user
         self.compression = compression
         let connection = try ReplicaConnection(service: service)
         self.connection = connection
@@ -99,7 +102,7 @@ final class PortClient {
     func response(_ plugin: AuthPlugin?, _ authResponse: [UInt8]? = nil) -> [UInt8] {
         HandshakeResponse(
             capabilities: CapabilityFlags.supported.union(compression?.capability ?? []), maxPacketBytes: 1 << 24, collation: 45,
-            user: Self.user,
+            user: user,
             authResponse: authResponse ?? plugin?.scramble(Self.password, nonce: nonce) ?? [], database: "",
             plugin: plugin?.rawValue ?? "dialog", attributes: [.init(name: "_client_name", value: "libmysql")],
             zstdLevel: PacketCompression.defaultZstdLevel
@@ -131,4 +134,9 @@ final class PortClient {
         // TLS waits some seconds for the other side to close, too.
         channel.embeddedEventLoop.advanceTime(by: .seconds(10))
     }
+}
+
+extension MySQLService {
+    /// The number of open connections, logged in or not.
+    var openCount: Int { budget.connections.count }
 }

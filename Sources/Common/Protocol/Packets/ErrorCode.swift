@@ -106,6 +106,7 @@ public struct ErrorCode: RawRepresentable, Hashable, Sendable {
         case .unsupportedAuthentication: "08004"
         case .accessDenied: "28000"
         case .databaseAccessDenied, .unknownDatabase, .syntax, .specificAccessDenied, .wrongValueForVariable, .notSupportedYet: "42000"
+        case .tooManyUserConnections: "42000"
         case .queryInterrupted: "70100"
         default: "HY000"
         }

@@ -19,6 +19,7 @@ extension Node {
         writeLog(state, &metrics)
         writeUpstream(state, &metrics)
         writeReaders(state, &metrics)
+        writeBudgets(&metrics)
         writeProcess(&metrics)
         for (code, alerts) in Dictionary(grouping: alerts(view), by: \.code).sorted(by: { $0.key < $1.key }) {
             metrics.gauge("kingbus_alerts", "Alerts of the whole cluster, as this node sees it.", labels: ["code": code], alerts.count)
@@ -135,6 +136,18 @@ extension Node {
             metrics.gauge(
                 "kingbus_consumer_hold_bytes", "The most of the log that is kept for the consumer.", labels: labels, consumer.holdBytes)
         }
+    }
+
+    private func writeBudgets(_ metrics: inout MetricsWriter) {
+        let budgets = observer.budgets
+        metrics.gauge("kingbus_max_connections", "The most connections that the MySQL port accepts.", budgets.serving.connections.limit)
+        for limit in ReachedLimits.Limit.allCases {
+            metrics.counter(
+                "kingbus_limit_reached_total", "How often this node has reached a limit of connections, files or memory.",
+                labels: ["limit": limit.rawValue], budgets.reached.count(of: limit))
+        }
+        if let open = ProcessUsage.openFiles { metrics.gauge("process_open_fds", "Files and sockets that the process has open.", open) }
+        metrics.gauge("process_max_fds", "The most files and sockets that the process may open.", budgets.files.limit)
     }
 
     private func writeProcess(_ metrics: inout MetricsWriter) {
