@@ -16,7 +16,7 @@ package struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
 
         // Reasons for which nodes refuse each other.
         static let version = Code(rawValue: "version")
-        static let clusterExists = Code(rawValue: "cluster_exists")
+        package static let clusterExists = Code(rawValue: "cluster_exists")
         package static let wait = Code(rawValue: "wait")
         static let otherCluster = Code(rawValue: "other_cluster")
         static let otherMember = Code(rawValue: "other_member")

@@ -71,8 +71,14 @@ struct KingbusNode: AsyncParsableCommand {
     var adminAdvertise: String?
     @Option(help: "The members of a new cluster, as n1=host:7707,n2=host:7707,n3=host:7707; the same list on every node.")
     var initialCluster: String?
-    @Option(help: "The admin address of a node in a running cluster, as https://kb1:8707. This node then becomes a member of it.")
+    @Option(
+        help: """
+            The admin addresses of nodes in a running cluster, as https://kb1:8707,https://kb2:8707. This node then becomes a member of it. \
+            With --initial-cluster, it joins only if the cluster exists already.
+            """)
     var join: String?
+    @Flag(help: "With --join: become a member again after the data directory was lost, or if this node was removed before its start.")
+    var rejoin = false
     @Flag(
         help: """
             After a majority of the nodes is lost for good: make this node the only member of a new cluster, with everything that it has. \

@@ -28,7 +28,10 @@ extension NodeConfiguration {
         guard !name.isEmpty, name.utf8.count <= 255 else { throw NodeError("--name must have 1 to 255 bytes", exitCode: 64) }
         dataDirectory = text(command.dataDir, "data-dir") ?? "./kingbus-data"
         initialCluster = try text(command.initialCluster, "initial-cluster").map(InitialCluster.init(parsing:))
-        join = try text(command.join, "join").map(Self.joinURL)
+        join = try text(command.join, "join").map { list in
+            try list.split(separator: ",", omittingEmptySubsequences: false).map { try Self.joinURL(String($0)) }.joined(separator: ",")
+        }
+        rejoins = try command.rejoin || sources.flag("rejoin")
         forcesNewCluster = try command.forceNewCluster || sources.flag("force-new-cluster")
         let named = initialCluster?[name]
         peerListen = try address(command.peerListen, "peer-listen", default: HostPort(host: "127.0.0.1", port: MemberAddition.defaultPort))
@@ -113,6 +116,11 @@ extension NodeConfiguration {
         adminReadToken = try text(command.adminReadTokenFile, "admin-read-token-file").map {
             try Passwords.read(file: $0, option: "admin-read-token-file")
         }
+        adminTokenFile = text(command.adminTokenFile, "admin-token-file")
+        adminReadTokenFile = text(command.adminReadTokenFile, "admin-read-token-file")
+        passwordFiles = [
+            text(command.upstreamPasswordFile, "upstream-password-file"), text(command.replicaPasswordFile, "replica-password-file"),
+        ].compactMap { $0 }
         isInsecure = try command.insecure || sources.flag("insecure")
         let level = text(command.logLevel, "log-level") ?? "info"
         guard let parsed = Logger.Level(rawValue: level.lowercased()) else {
@@ -141,19 +149,17 @@ extension NodeConfiguration {
     }
 
     private func checkJoin() throws {
-        guard let join else { return }
-        guard initialCluster == nil else {
-            throw NodeError(
-                "--join and --initial-cluster cannot be combined: --join is for a running cluster, --initial-cluster for a new one",
-                exitCode: 64)
+        guard let join else {
+            if rejoins { throw NodeError("--rejoin needs --join, with the admin addresses of the other nodes", exitCode: 64) }
+            return
         }
         guard !peerAdvertise.isWildcard else {
             throw NodeError(
                 "--join \(join) gives the cluster this node's address, but nobody can connect to \(peerAdvertise): name an address of this machine with --peer-advertise",
                 exitCode: 64)
         }
-        let address = join.split(separator: "/").last.flatMap { HostPort(parsing: $0, defaultPort: 0) }
-        if peerListen.isLoopback, address?.isLoopback == false {
+        let addresses = join.split(separator: ",").compactMap { $0.split(separator: "/").last }
+        if peerListen.isLoopback, addresses.contains(where: { HostPort(parsing: $0, defaultPort: 0)?.isLoopback == false }) {
             throw NodeError(
                 "--peer-listen \(peerListen) is reachable from this machine only, but the cluster of --join \(join) must connect to it",
                 exitCode: 64)
@@ -163,6 +169,8 @@ extension NodeConfiguration {
     private func checkInitialCluster() throws {
         guard let initialCluster else { return }
         guard let own = initialCluster[name] else {
+            // The node can only join.
+            if join != nil { return }
             throw NodeError("--initial-cluster \(initialCluster) does not contain this node, whose --name is '\(name)'", exitCode: 64)
         }
         guard own == peerAdvertise else {
@@ -220,7 +228,7 @@ extension NodeConfiguration {
     /// The options that the configuration file may contain.
     static let options: Set<String> = [
         "name", "data-dir", "peer-listen", "peer-advertise", "mysql-listen", "mysql-advertise", "admin-listen", "admin-advertise",
-        "initial-cluster", "join", "force-new-cluster", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "upstream",
+        "initial-cluster", "join", "rejoin", "force-new-cluster", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "upstream",
         "upstream-password-file", "replica-user",
         "replica-password-file", "start-gtid-set", "server-id", "server-uuid", "segment-size", "retain-bytes", "retain-age",
         "min-free", "election-timeout", "heartbeat-interval", "leader-priority", "secret-file", "mysql-tls-cert", "mysql-tls-key",

@@ -86,6 +86,8 @@ public struct MemberAddition: RequestParameters {
     public var name: String
     /// The address of its peer port, as `host:port`.
     public var peer: String
+    /// Whether the node may replace a member with its name and address, and may have a log of this cluster. Releases up to 0.4.0 refuse it.
+    package var rejoin: Bool?
 
     /// The port if `peer` has none.
     public static let defaultPort: UInt16 = 7707
@@ -95,7 +97,7 @@ public struct MemberAddition: RequestParameters {
         self.peer = peer
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name, peer }
+    public enum CodingKeys: CodingKey, CaseIterable { case name, peer, rejoin }
 }
 
 /// The body of `POST /v1/leader/transfer`.

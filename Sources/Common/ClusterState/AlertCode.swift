@@ -14,6 +14,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case diskSpace = "disk_space"
     case diskStalled = "disk_stalled"
     case certificateExpires = "certificate_expires"
+    case reloadFailed = "reload_failed"
     case secretChange = "secret_change"
     case secretWrong = "secret_wrong"
     case secretLost = "secret_lost"

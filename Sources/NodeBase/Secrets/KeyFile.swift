@@ -1,5 +1,4 @@
 import Common
-import FoundationEssentials
 import Glibc
 import ToolArguments
 
@@ -13,7 +12,7 @@ package enum KeyFile {
     /// Reads the secrets, or creates a file with one if there is none.
     ///
     /// - Parameter makesKey: whether a secret may be created. A new one is useless to a cluster whose passwords were encrypted with another.
-    /// - Throws: ``NodeError`` if a line is not a secret, or if other users may read the file.
+    /// - Throws: ``NodeError`` if a line is not a secret.
     static func read(_ path: String, makesKey: Bool) throws(NodeError) -> [SecretKey] {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)
         if descriptor < 0, errno == ENOENT {
@@ -29,9 +28,6 @@ package enum KeyFile {
         }
         guard descriptor >= 0 else { throw NodeError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
         defer { close(descriptor) }
-        guard let permissions = permissions(path), permissions & 0o077 == 0 else {
-            throw NodeError("the secret file \(path) can be read by other users; run chmod 600 \(path)")
-        }
         var text = [UInt8](repeating: 0, count: maxBytes)
         var count = 0
         while count < text.count {
@@ -53,14 +49,6 @@ package enum KeyFile {
 
     /// The command that creates the file.
     private static func command(_ path: String) -> String { "(umask 077; openssl rand -hex 32 > \(path))" }
-
-    /// The file's permissions. If the path is a symbolic link, they are those of its target.
-    private static func permissions(_ path: String) -> Int? {
-        let target = URL(filePath: path).resolvingSymlinksInPath().path(percentEncoded: false)
-        // The link to an open pipe has no target.
-        let attributes = [target, path].lazy.compactMap { try? FileManager.default.attributesOfItem(atPath: $0) }.first
-        return attributes?[.posixPermissions] as? Int
-    }
 
     /// Reads the secrets again while the node runs.
     ///

@@ -24,6 +24,8 @@ struct ClusterObserver: Sendable {
     let repair: Repair
     /// The certificates that the options name.
     let certificates: Reloadable<[CertificateDates]>
+    /// Set while the node refuses a changed certificate, token or secret file.
+    let reloadAlert = Reloadable<AlertAnswer?>(nil)
     /// The last reports of the other members.
     let reports = ClusterReports()
 
@@ -139,6 +141,7 @@ struct ClusterObserver: Sendable {
                     hint: "Check the disk. The node ends after \(DiskGuard.maxStallNanoseconds / 1_000_000_000) s if it does not go on."))
         }
         alerts += certificates.value.compactMap { $0.alert(at: Int64(UnixTime.now.seconds)) }
+        if let alert = reloadAlert.value { alerts.append(alert) }
         alerts += repair.status.damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter) }
         guard isLeader else { return alerts }
         if upstream.status.fullDisks.contains(.others) {

@@ -41,7 +41,7 @@ extension ClusterView {
             AlertAnswer(
                 code: .secretWrong,
                 message: "\(holder.name) cannot decrypt passwords of the cluster: its secret file is not the same as that of \(right.name)",
-                hint: "Copy the file of --secret-file from \(right.name) to \(holder.name), and send SIGHUP to kingbus-node there.")
+                hint: "Copy the file of --secret-file from \(right.name) to \(holder.name).")
         }
     }
 
@@ -53,11 +53,11 @@ extension ClusterView {
         ].filter { kind, _ in names.contains { $0.hasPrefix(kind) } }.map(\.1)
         var hints: [String] = []
         if Set(holders.map(\.secret.first)).count > 1 {
-            hints.append("Give all nodes the same --secret-file, and send SIGHUP to kingbus-node.")
+            hints.append("Give all nodes the same --secret-file.")
         }
         if !commands.isEmpty {
             hints.append(
-                "If you have the former secret, add it to the file on all nodes as another line, and send SIGHUP. Otherwise, set the passwords "
+                "If you have the former secret, add it to the file on all nodes as another line. Otherwise, set the passwords "
                     + "again: \(commands.joined(separator: "; "))")
         }
         return AlertAnswer(
@@ -81,6 +81,6 @@ extension ClusterView {
             code: .secretChange,
             message: "the secret file has a new first line, but the other ones are still needed: "
                 + (reasons.isEmpty ? "the leader encrypts the passwords again" : reasons.joined(separator: "; ")),
-            hint: "All nodes need the same first line. Change the file where it differs, and send SIGHUP to kingbus-node.")
+            hint: "All nodes need the same first line. Change the file where it differs.")
     }
 }

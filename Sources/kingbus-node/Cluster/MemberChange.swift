@@ -9,9 +9,11 @@ enum MemberChange {
     /// - Parameters:
     ///   - hello: the answer of the node at the address.
     ///   - peer: that address.
+    ///   - mayHaveLog: whether the node may be a removed member of this cluster. It has forgotten neither its vote nor its log, so for the
+    ///     others it is like a learner that is behind.
     /// - Returns: nil if the node is a member already, at this address.
     static func adding(
-        _ name: String, _ hello: PeerHello, at peer: String, to membership: Membership
+        _ name: String, _ hello: PeerHello, at peer: String, to membership: Membership, mayHaveLog: Bool = false
     ) throws(AdminError) -> Membership? {
         guard hello.name == name else {
             throw AdminError(
@@ -31,7 +33,7 @@ enum MemberChange {
                 .conflict, code: "name_taken", message: "'\(name)' is a member already, with another data directory",
                 hint: "Remove it first: kingbus-ctl members remove \(name). Then add it again.")
         }
-        guard hello.clusterID == nil else {
+        guard hello.clusterID == nil || mayHaveLog else {
             throw AdminError(
                 .conflict, code: "not_empty", message: "'\(name)' at \(peer) belongs to a cluster already",
                 hint: "Stop it, empty its data directory, and start it again.")
@@ -41,6 +43,25 @@ enum MemberChange {
                 name: name, incarnation: hello.incarnation, role: .learner, peerAddress: peer, mysqlAddress: hello.mysql,
                 adminAddress: hello.admin))
         return next
+    }
+
+    /// Removes the member in whose place another data directory runs now. The answer from the member's own address proves that.
+    ///
+    /// - Parameter hello: the answer of the node at `peer`.
+    /// - Returns: nil if there is no such member.
+    /// - Throws: 409 if the leader still hears from the member. Then two nodes have its name.
+    static func removingPredecessor(
+        of hello: PeerHello, at peer: String, from membership: Membership, isReachable: (Member) -> Bool
+    ) throws(AdminError) -> Membership? {
+        guard let member = membership.members.first(where: { $0.name == hello.name }), member.incarnation != hello.incarnation,
+            member.peerAddress == peer
+        else { return nil }
+        guard !isReachable(member) else {
+            throw AdminError(
+                .conflict, code: "name_taken", message: "'\(member.name)' has just reported to the leader with another data directory",
+                hint: "It is replaced once it has been silent for some seconds.")
+        }
+        return try removing(member.name, from: membership, isReachable: isReachable, hasCaughtUp: { _ in false })
     }
 
     /// - Parameters:

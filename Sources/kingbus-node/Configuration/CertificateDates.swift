@@ -37,7 +37,7 @@ struct CertificateDates: Hashable, Sendable {
         return AlertAnswer(
             code: .certificateExpires,
             message: "the certificate \(file) of --\(option) \(now < end ? "expires" : "has expired") on \(endText)\(effect)",
-            hint: "Replace the file, and send SIGHUP to kingbus-node.")
+            hint: "Replace the file; the node then reads it by itself.")
     }
 
     private var endText: String { Self.text(end) }

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Logging
 import NodeBase
 
 extension NodeConfiguration {
@@ -7,6 +8,7 @@ extension NodeConfiguration {
     /// - Throws: ``NodeError`` for the first file that cannot be used.
     func checkFiles() throws {
         _ = try PortCredentials(self)
+        for warning in try checkSecretModes(corrects: false) { LineLogHandler.report("warning: \(warning)", at: .warning) }
         let files = FileManager.default
         // A node that is alone creates the key if it is missing.
         if !isAlone || files.fileExists(atPath: secretFile) { _ = try Sealer(file: secretFile, makesKey: false) }

@@ -23,10 +23,12 @@ struct NodeConfiguration: Sendable {
     var mysqlAdvertise: HostPort
     var adminListen: HostPort
     var adminAdvertise: HostPort
-    /// Nil if this node is alone, or joins a cluster.
+    /// Nil if this node is alone, or can only join a cluster.
     var initialCluster: InitialCluster?
-    /// The admin port of a node in the cluster that this node joins, as `http://host:port`.
+    /// The admin ports of nodes in the cluster that this node joins, as `http://host:port`, with commas between them.
     var join: String?
+    /// Whether this node joins again if it has lost its data directory, or was removed before its start.
+    var rejoins: Bool
     /// Whether this node leaves its cluster and continues alone, unless it has done so before.
     var forcesNewCluster: Bool
     /// Without passwords.
@@ -59,6 +61,10 @@ struct NodeConfiguration: Sendable {
     var adminAuthority: String?
     var adminToken: SecretBytes?
     var adminReadToken: SecretBytes?
+    var adminTokenFile: String?
+    var adminReadTokenFile: String?
+    /// The files of the upstream's and the first user's password.
+    var passwordFiles: [String]
     var isInsecure: Bool
     var logLevel: Logger.Level
     var logFormat: LogFormat
@@ -72,8 +78,8 @@ struct NodeConfiguration: Sendable {
     /// Whether this node creates a cluster of its own if its data directory is empty.
     var isAlone: Bool { join == nil && initialCluster.map { $0.entries.count == 1 } ?? true }
 
-    /// Whether this node writes the cluster's first entry if its data directory is empty.
-    var seeds: Bool { join == nil && initialCluster.map { $0.entries[0].name == name } ?? true }
+    /// Whether this node writes the cluster's first entry if its data directory is empty, and no cluster exists.
+    var seeds: Bool { initialCluster.map { $0.entries[0].name == name } ?? (join == nil) }
 
     static let minSegmentSize: UInt64 = 1 << 20
     static let defaultSegmentSize: UInt64 = 1 << 30

@@ -1,42 +1,88 @@
+import ClusterAPI
+import Common
 import Logging
+import NIOPosix
 import NIOSSL
 import NodeAdmin
 import NodeBase
 import NodePeers
 import NodeServing
+import Synchronization
 
+/// Certificates, tokens and the secret file are read again when they change, and at SIGHUP. If one of them cannot be used, all stay as they
+/// are. Open connections are not affected.
 extension Node {
-    /// Reads certificates, tokens, the secret file and the log level again. If one of them cannot be used, all stay as they are. Open connections
-    /// are not affected.
-    func reload(_ admin: AdminServer) {
-        do {
-            let next = try reread()
-            let credentials = try PortCredentials(next)
-            let nextCertificates = try next.certificates()
-            try CertificateDates.check(nextCertificates, inUse: observer.certificates.value, at: Int64(UnixTime.now.seconds))
-            guard !credentials.tokens.isEmpty || admin.tokens.value.isEmpty else {
-                throw NodeError("without a token, every client that reaches the admin port could use it; restart the node to allow that")
+    /// The options and files that were read last.
+    struct Loaded: Sendable {
+        var configuration: NodeConfiguration
+        var files: FileWatch
+    }
+
+    /// Reads the options again, and the files that they name now.
+    func reloadOptions(_ admin: AdminServer) {
+        loaded.withLock { loaded in
+            do {
+                let next = try reread()
+                loaded = try load(next, FileWatch.states(of: next.reloadedFiles), admin)
+                LineLogHandler.setLevel(next.logLevel)
+                logger.notice("certificates, tokens, the secret file and the log level were reloaded")
+            } catch {
+                logger.error("SIGHUP changes nothing: \(error)")
             }
-            guard (next.mysqlAuthority == nil) == (configuration.mysqlAuthority == nil) else {
-                throw NodeError("--mysql-tls-ca cannot be added or removed while the node runs; restart it")
-            }
-            // If the secret file is missing now, it must still be possible to replace expired certificates.
-            let secrets = try KeyFile.reread(next.secretFile)
-            admin.tokens.set(credentials.tokens)
-            // Whether a port uses TLS at all cannot change after it was opened.
-            if let adminTLS = credentials.adminTLS { admin.certificate.set(adminTLS) }
-            if let mysqlTLS = credentials.mysqlTLS { mysql.tls.set(mysqlTLS) }
-            if let peerTLS = credentials.peerTLS, peers.tls != nil { peers.setTLS(peerTLS) }
-            observer.certificates.set(nextCertificates)
-            if let secrets {
-                secretRotation.replaceSecrets(with: secrets)
-            } else {
-                logger.warning("the secret file \(next.secretFile) cannot be read again; this process keeps its secrets in memory")
-            }
-            LineLogHandler.setLevel(next.logLevel)
-            logger.notice("certificates, tokens, the secret file and the log level were reloaded")
-        } catch {
-            logger.error("SIGHUP changes nothing: \(error)")
         }
+    }
+
+    /// Reads the files again if one has changed. The options are not read: a person may be editing them. Call this once a second.
+    func reloadChangedFiles(_ admin: AdminServer) async {
+        // This fails only if the node stops.
+        try? await NIOThreadPool.singleton.runIfActive { [self] in
+            loaded.withLock { loaded in
+                let states = FileWatch.states(of: loaded.configuration.reloadedFiles)
+                if !loaded.files.differs(states) { observer.reloadAlert.set(nil) }
+                guard loaded.files.isDue(states) else { return }
+                do {
+                    var next = loaded.configuration
+                    try next.rereadTokens()
+                    loaded = try load(next, states, admin)
+                    logger.notice("a certificate, a token or the secret file has changed, and is in use now")
+                } catch {
+                    let alert = AlertAnswer(
+                        code: .reloadFailed, message: "changed files cannot be used, and the former ones stay in use: \(error)",
+                        hint: "Correct the file; the node then reads it by itself. Until then, a restart of the node may fail.")
+                    if observer.reloadAlert.value != alert { logger.error("\(alert.message)", metadata: ["hint": "\(alert.hint)"]) }
+                    observer.reloadAlert.set(alert)
+                }
+            }
+        }
+    }
+
+    /// - Parameter states: of the files, from before they are read. So a later change is noticed.
+    private func load(_ next: NodeConfiguration, _ states: FileWatch.States, _ admin: AdminServer) throws -> Loaded {
+        let warnings = try next.checkSecretModes(corrects: true)
+        let credentials = try PortCredentials(next)
+        let nextCertificates = try next.certificates()
+        try CertificateDates.check(nextCertificates, inUse: observer.certificates.value, at: Int64(UnixTime.now.seconds))
+        guard !credentials.tokens.isEmpty || admin.tokens.value.isEmpty else {
+            throw NodeError("without a token, every client that reaches the admin port could use it; restart the node to allow that")
+        }
+        guard (next.mysqlAuthority == nil) == (configuration.mysqlAuthority == nil) else {
+            throw NodeError("--mysql-tls-ca cannot be added or removed while the node runs; restart it")
+        }
+        // If the secret file is missing now, it must still be possible to replace expired certificates.
+        let secrets = try KeyFile.reread(next.secretFile)
+        admin.tokens.set(credentials.tokens)
+        // Whether a port uses TLS at all cannot change after it was opened.
+        if let adminTLS = credentials.adminTLS { admin.certificate.set(adminTLS) }
+        if let mysqlTLS = credentials.mysqlTLS { mysql.tls.set(mysqlTLS) }
+        if let peerTLS = credentials.peerTLS, peers.tls != nil { peers.setTLS(peerTLS) }
+        observer.certificates.set(nextCertificates)
+        observer.reloadAlert.set(nil)
+        if let secrets {
+            secretRotation.replaceSecrets(with: secrets)
+        } else {
+            logger.warning("the secret file \(next.secretFile) cannot be read again; this process keeps its secrets in memory")
+        }
+        for warning in warnings { logger.warning("\(warning)") }
+        return Loaded(configuration: next, files: FileWatch(using: states))
     }
 }

@@ -23,6 +23,7 @@ final class Node: AdminBackend, Sendable {
     let configuration: NodeConfiguration
     /// Reads the options, the environment and the configuration file again.
     let reread: @Sendable () throws -> NodeConfiguration
+    let loaded: Mutex<Loaded>
     let log: Log
     let sealer: Sealer
     let logger: Logger
@@ -60,16 +61,22 @@ final class Node: AdminBackend, Sendable {
         let logger = Logger(label: "kingbus", factory: { _ in LineLogHandler() })
         OpenFiles.raiseLimit()
         try LogOpening.checkIsFree(configuration)
+        for warning in try configuration.checkSecretModes(corrects: true) { logger.warning("\(warning)") }
+        // A file may be renewed while the node waits for its cluster.
+        var files = FileWatch.states(of: configuration.reloadedFiles)
         // Open the ports before the log. If one cannot be opened, nothing has been written yet, and clients can connect early.
         let ports = try await NodePorts.open(configuration, logger)
         let prepared = try await ServiceManager.reporting(ports.phase) { try await NodeStart.prepare(configuration, ports.phase, logger) }
         guard let start = prepared else { return logger.info("stopping") }
-        let node = try Node(start, ports, reread, logger)
+        // The node may have created its secret file.
+        files.merge(FileWatch.states(of: [configuration.secretFile])) { before, _ in before }
+        let node = try Node(start, ports, reread, FileWatch(using: files), logger)
         try await node.run()
     }
 
     private init(
-        _ start: NodeStart, _ ports: NodePorts, _ reread: @escaping @Sendable () throws -> NodeConfiguration, _ logger: Logger
+        _ start: NodeStart, _ ports: NodePorts, _ reread: @escaping @Sendable () throws -> NodeConfiguration, _ files: FileWatch,
+        _ logger: Logger
     ) throws {
         let (configuration, log, sealer, state) = (start.configuration, start.log, start.sealer, start.state)
         let recovered = log.recovered
@@ -113,6 +120,7 @@ final class Node: AdminBackend, Sendable {
         repair = try Repair(start, committed, diskGuard, logger)
         self.configuration = configuration
         self.reread = reread
+        loaded = Mutex(Loaded(configuration: configuration, files: files))
         self.log = log
         self.sealer = sealer
         self.logger = logger
@@ -185,14 +193,22 @@ final class Node: AdminBackend, Sendable {
                 services: [
                     .init(service: ports.admin),
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
-                    .init(service: RetentionSchedule { [self] in await purger.keepRetention() }),
-                    .init(service: HangupService { [self] in reload(ports.admin.server) }),
+                    .init(service: RepeatingService { [self] in await purger.keepRetention() }),
+                    .init(service: HangupService { [self] in reloadOptions(ports.admin.server) }),
+                    .init(service: RepeatingService { [self] in await reloadChangedFiles(ports.admin.server) }),
+                    .init(service: rejoining, successTerminationBehavior: .ignore),
                 ],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
         let result: Result<Void, any Error>
         do { result = .success(try await services.run()) } catch { result = .failure(error) }
         await shutDown()
         try result.get()
+    }
+
+    private var rejoining: Rejoining {
+        Rejoining(
+            hasLeader: { [consensus] in consensus.hasLeader },
+            joining: { [self] in configuration.rejoins ? Joining(loaded.withLock { $0.configuration }) : nil }, logger: logger)
     }
 
     /// Connects the parts, and starts consensus.

@@ -11,8 +11,10 @@ import NodePeers
 /// - With `--initial-cluster`, the first node in the list creates it, once all others have answered that they are empty and have the same list.
 ///   The others receive the log's first entry.
 /// - With `--join`, the node asks a member to add it, and then receives the first entry too.
+/// - With both, the node joins if it finds a cluster, or is not in the list. No cluster is created while a node of either option has one.
 ///
-/// A node that has lost its data directory receives nothing until an operator has removed the old member and added the new one.
+/// A node that has lost its data directory receives nothing until the old member is removed and the new one added: by an operator, or by
+/// the leader if the node has `--rejoin`.
 actor Formation {
     private static let pause = Duration.milliseconds(200)
     /// The number of pauses between two requests to join a cluster.
@@ -29,6 +31,7 @@ actor Formation {
     private var first: LogEntry?
     /// Whether the node is stopping. It then accepts no entry any more.
     private var isStopped = false
+    private var hasAskedToJoin = false
     /// The last message that was logged about each subject, and its time. The same problem is found several times a second.
     private var said: [String: (text: String, at: ContinuousClock.Instant)] = [:]
 
@@ -43,8 +46,9 @@ actor Formation {
     /// - Parameter phase: set to what this node waits for.
     /// - Returns: the state after the cluster's first entry, which is durable on this node.
     func run(_ phase: Reloadable<StartPhase>) async throws -> LogState {
-        let others = configuration.initialCluster?.entries.filter { $0.name != configuration.name } ?? []
-        let seeds = configuration.seeds
+        let isListed = configuration.initialCluster?[configuration.name] != nil
+        let others = configuration.initialCluster?.entries.filter { isListed && $0.name != configuration.name } ?? []
+        let (seeds, joining) = (configuration.seeds, Joining(configuration))
         if !others.isEmpty {
             logger.info(
                 seeds
@@ -52,11 +56,26 @@ actor Formation {
                     : "this empty node waits for another one to create the cluster",
                 metadata: ["initial_cluster": "\(configuration.initialCluster.map(String.init(describing:)) ?? "")"])
         }
-        if let join = configuration.join { try await self.join(join, phase) }
         while first == nil {
             var found: [PeerHello] = []
-            for other in others where first == nil { if let hello = await ask(other) { found.append(hello) } }
-            if first == nil, seeds, found.count == others.count {
+            var clusterExists = !isListed
+            for other in others where first == nil {
+                switch await ask(other) {
+                case .empty(let hello): found.append(hello)
+                case .hasCluster: clusterExists = true
+                case .unknown: break
+                }
+            }
+            let mayCreate = seeds && found.count == others.count
+            // The cluster may have grown beyond the list, and all nodes of the list may have lost their data.
+            if mayCreate, let joining, await joining.without(found.map(\.admin)).findsCluster() { clusterExists = true }
+            if clusterExists, let joining {
+                try await join(joining, phase)
+                continue
+            }
+            // A search that was cancelled has proved nothing.
+            try Task.checkCancellation()
+            if first == nil, mayCreate {
                 let level = found.map(\.supportedLevel).min() ?? .supported
                 first = try Bootstrap.seed(log, members(found), level, configuration, sealer)
                 break
@@ -69,22 +88,20 @@ actor Formation {
         return state
     }
 
-    /// Asks the cluster to add this node, until it does. An operator may have to remove a member of the same name first.
-    private func join(_ url: String, _ phase: Reloadable<StartPhase>) async throws {
-        let joining = Joining(
-            url: url, addition: MemberAddition(name: configuration.name, peer: "\(configuration.peerAdvertise)"),
-            token: configuration.adminToken, authority: configuration.adminAuthority)
-        logger.info("this empty node asks a cluster to add it", metadata: ["join": "\(url)"])
-        while first == nil {
-            do throws(NodeError) {
-                try await joining.ask()
-                said[url] = nil
-            } catch {
-                guard error.exitCode != 77 else { throw error }
-                logLine(url, error.description)
-            }
-            for _ in 0..<Self.joinPauses where first == nil { try await pause(phase) }
+    /// Asks the cluster once to add this node, and waits a moment for the first entry. An operator may have to remove a member of the same
+    /// name first.
+    private func join(_ joining: Joining, _ phase: Reloadable<StartPhase>) async throws {
+        guard first == nil else { return }
+        if !hasAskedToJoin { logger.info("this empty node asks a cluster to add it", metadata: ["join": "\(configuration.join ?? "")"]) }
+        hasAskedToJoin = true
+        do throws(NodeError) {
+            try await joining.ask()
+            said["--join"] = nil
+        } catch {
+            guard error.exitCode != 77 else { throw error }
+            logLine("--join", error.description)
         }
+        for _ in 0..<Self.joinPauses where first == nil { try await pause(phase) }
     }
 
     /// Nodes that are started together find each other within this time. After it, the node may have to wait for any length of time.
@@ -130,28 +147,41 @@ actor Formation {
         peers.setLocal(local, members: state.membership.members)
     }
 
-    /// Asks another node for its identity; nil unless it is empty and waits for the same cluster.
-    private func ask(_ other: InitialCluster.Entry) async -> PeerHello? {
+    private enum Finding {
+        /// The other node waits for the same cluster.
+        case empty(PeerHello)
+        /// It belongs to a cluster in which this data directory is not a member.
+        case hasCluster
+        case unknown
+    }
+
+    /// Asks another node for its identity.
+    private func ask(_ other: InitialCluster.Entry) async -> Finding {
         do {
             let hello = try await peers.probe(other.address, expecting: nil)
             guard hello.name == other.name else {
                 logLine(other.name, "the node at \(other.address) is '\(hello.name)', but --initial-cluster says '\(other.name)'")
-                return nil
+                return .unknown
             }
             guard hello.clusterID == nil else {
                 logLine(other.name, "'\(other.name)' belongs to a cluster already")
-                return nil
+                return .hasCluster
             }
             guard hello.initialCluster == configuration.initialCluster.map(String.init(describing:)) else {
                 logLine(other.name, "'\(other.name)' has another --initial-cluster: \(hello.initialCluster)")
-                return nil
+                return .unknown
             }
             said[other.name] = nil
-            return hello
+            return .empty(hello)
         } catch {
-            let isOnItsWay = (error as? PeerError)?.code == .wait
-            logLine(other.name, "'\(other.name)' at \(other.address): \(error)", isOnItsWay ? .info : .warning)
-            return nil
+            let code = (error as? PeerError)?.code
+            // The message would ask an operator to do what this node does next.
+            if code == .clusterExists, configuration.join != nil {
+                said[other.name] = nil
+                return .hasCluster
+            }
+            logLine(other.name, "'\(other.name)' at \(other.address): \(error)", code == .wait ? .info : .warning)
+            return .unknown
         }
     }
 

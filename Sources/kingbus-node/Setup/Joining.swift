@@ -4,25 +4,64 @@ import NodeBase
 
 /// Asks a cluster, through any of its nodes, to add this node: `--join`.
 struct Joining: Sendable {
-    /// `http://host:port` or `https://host:port` of a node's admin port, without a slash at the end.
-    let url: String
+    /// `http://host:port` or `https://host:port` of admin ports, without a slash at the end.
+    var urls: [String]
     let addition: MemberAddition
     /// The token of the admin port, which is the same on all nodes.
     let token: SecretBytes?
     /// The file of the CA that signs the admin ports' certificates; nil for the CAs that the system trusts.
     let authority: String?
 
+    /// The same, but the nodes at these admin addresses are not asked.
+    ///
+    /// - Parameter addresses: as `host:port`.
+    func without(_ addresses: [String]) -> Joining {
+        var rest = self
+        rest.urls.removeAll { url in addresses.contains { url.hasSuffix("//" + $0) } }
+        return rest
+    }
+
     /// Asks once. This also succeeds if the node is a member already.
     ///
     /// - Throws: the reason for a refusal. The exit code is 77 if it does not help to ask again.
     func ask() async throws(NodeError) {
         do throws(ClusterError) {
-            _ = try await AdminClient.with(
-                [url], token: token?.withBytes { String(decoding: $0, as: UTF8.self) }, authority: authority, tool: "kingbus-node",
-                option: "--join"
-            ) { client async throws(ClusterError) in try await client.post("/v1/members", addition) }
+            try await send { client async throws(ClusterError) in try await client.post("/v1/members", addition) }
         } catch {
             throw NodeError("this node cannot join the cluster: \(error)", exitCode: error.code == .notPermitted ? 77 : 1)
         }
+    }
+
+    /// Whether a node answers that belongs to a cluster, with or without a leader. A node that refuses the token may belong to one, too.
+    func findsCluster() async -> Bool {
+        guard !urls.isEmpty else { return false }
+        do throws(ClusterError) {
+            try await send { client async throws(ClusterError) in try await client.get("/v1/members") { _ in true } }
+            return true
+        } catch {
+            return error.code != .unreachable
+        }
+    }
+
+    private func send(_ request: (AdminClient) async throws(ClusterError) -> AdminClient.Answer) async throws(ClusterError) {
+        _ = try await AdminClient.with(
+            urls, token: token?.withBytes { String(decoding: $0, as: UTF8.self) }, authority: authority, tool: "kingbus-node",
+            option: "--join", request)
+    }
+}
+
+extension Joining {
+    /// Nil without `--join`.
+    init?(_ configuration: NodeConfiguration) {
+        guard let join = configuration.join else { return nil }
+        var addition = MemberAddition(name: configuration.name, peer: "\(configuration.peerAdvertise)")
+        // Older releases refuse a field that they do not know.
+        if configuration.rejoins { addition.rejoin = true }
+        self.init(
+            urls: join.split(separator: ",").map(String.init), addition: addition, token: configuration.adminToken,
+            authority: configuration.adminAuthority)
+        // Nodes that are started with the same options find their own address in the list.
+        let others = without(["\(configuration.adminAdvertise)"])
+        if !others.urls.isEmpty { self = others }
     }
 }

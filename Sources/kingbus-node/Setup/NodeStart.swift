@@ -59,7 +59,7 @@ struct NodeStart {
             if let initialCluster = configuration.initialCluster {
                 logger.info("--initial-cluster \(initialCluster) is ignored: the data directory belongs to a cluster already")
             }
-            if let join = configuration.join {
+            if let join = configuration.join, !configuration.rejoins {
                 logger.info("--join \(join) is ignored: the data directory belongs to a cluster already")
             }
             configuration.logIgnoredRetention(state.settings, logger)

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// The files that a running node reads again after SIGHUP.
+    /// The files that a running node reads again: after SIGHUP, and when they change.
     @Suite("SIGHUP", .serialized) struct Hangup {
         private static let complaint = "SIGHUP changes nothing"
 
@@ -41,6 +41,37 @@ extension IntegrationTests {
             #expect(try await node.stop() == .code(0))
         }
 
+        @Test("without a signal, a new token counts, a half-written certificate is reported, and changed options are not read")
+        func changes() async throws {
+            let certificates = try await CertificateFolder()
+            let files = certificates.flags("n1")
+            let folder = try TemporaryFolder("tokens")
+            let (token, old) = (
+                try folder.write("first token of the test\n", to: "admin"), try folder.write("first token of the test\n", to: "old")
+            )
+            let options = try folder.write("admin-token-file: \(token)\n", to: "options")
+            let node = try await NodeProcess.start(upstreamPort: nil, flags: files + ["--config", options])
+            func status(_ file: String) async throws -> CommandResult {
+                try await Command.run(
+                    try Repository.program("kingbus-ctl"), ["--admin", node.adminURL, "--token-file", file, "status", "--output", "json"])
+            }
+            _ = try folder.write("admin-token-", to: "options")
+            _ = try folder.write("second token of the test\n", to: "admin")
+            try await eventually("the old token to be refused") { try await status(old).status == .code(77) }
+
+            let whole = try String(contentsOfFile: files[1], encoding: .utf8)
+            try String(whole.prefix(300)).write(toFile: files[1], atomically: false, encoding: .utf8)
+            try await eventually("the alert") { try await status(token).text.contains("reload_failed") }
+            let session = try await Command.run("/usr/bin/openssl", ["s_client", "-connect", "127.0.0.1:\(node.peerPort)"])
+            #expect(session.text.contains(whole))
+            try whole.write(toFile: files[1], atomically: false, encoding: .utf8)
+            try await eventually("the alert to end") {
+                let text = try await status(token).text
+                return text.contains("alerts") && !text.contains("reload_failed")
+            }
+            #expect(try await node.stop() == .code(0))
+        }
+
         @Test("peers and replicas are shown another certificate from then on, and one whose key is another's changes nothing")
         func certificates() async throws {
             let certificates = try await CertificateFolder()
@@ -61,7 +92,7 @@ extension IntegrationTests {
 
             try await certificates.make()
             let second = try String(contentsOfFile: certificate, encoding: .utf8)
-            #expect(try await !shows(second))
+            #expect(second != first)
             node.signal(SIGHUP)
             try await eventually("the node to show the second certificate") { try await shows(second) }
 

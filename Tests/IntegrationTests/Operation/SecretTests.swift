@@ -37,7 +37,17 @@ extension IntegrationTests {
             let primary = try await starting
             try await primary.create()
             try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT)")
-            let cluster = try await NodeCluster.start(upstreamPort: primary.port)
+            // The last node reads the secret file through a link, so that it can get a change later than the others.
+            let folder = try TemporaryFolder("secret")
+            let link = folder.file("link")
+            func point(to path: String) throws {
+                try FileManager.default.createSymbolicLink(atPath: link + ".new", withDestinationPath: path)
+                try #require(rename(link + ".new", link) == 0)
+            }
+            let cluster = try NodeCluster(upstreamPort: primary.port, ownFlags: { $0 == "n3" ? ["--secret-file", link] : [] })
+            try FileManager.default.copyItem(atPath: cluster.secretFile, toPath: folder.file("copy"))
+            try point(to: folder.file("copy"))
+            try await cluster.startAll()
             try await replica.replicate(fromPort: cluster.nodes[0].mysqlPort)
             try await replica.waitToApply(try await primary.executedGTIDSet())
             let writer = Task { while !Task.isCancelled { try await primary.execute("INSERT INTO shop.t VALUES ()") } }
@@ -57,7 +67,8 @@ extension IntegrationTests {
             try await eventually("the last node to be named") {
                 try await Self.alerts(cluster).contains { $0.hasSuffix(": n3 has another first line") }
             }
-            try await Self.reload([cluster.nodes[2]])
+            // It needs no signal.
+            try point(to: cluster.secretFile)
             try await eventually("the passwords to be encrypted again") { try await Self.alerts(cluster).isEmpty }
             try write(new)
             try await Self.reload(cluster.nodes)
@@ -86,7 +97,6 @@ extension IntegrationTests {
                 try await Self.alerts(cluster).contains { $0.hasSuffix(": upstream, user repl") }
             }
             let account = MySQLServer.Account()
-            let folder = try TemporaryFolder("secret")
             let file = try folder.write(account.password, to: "password")
             // A new leader needs a moment until it can store passwords.
             try await eventually("the passwords to be set") {

@@ -48,6 +48,7 @@ final class NodeProcess: Sendable {
         folder = try TemporaryFolder(name)
         process = Mutex(nil)
         let password = try folder.write(account.password, to: "password")
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: password)
         var all = [
             "--name", name, "--data-dir", folder.file("data"), "--mysql-listen", "127.0.0.1:\(mysqlPort)",
             "--admin-listen", "127.0.0.1:\(adminPort)", "--peer-listen", "127.0.0.1:\(peerPort)",

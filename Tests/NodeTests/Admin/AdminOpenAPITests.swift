@@ -84,7 +84,7 @@ import Testing
         arguments: [
             (
                 MemberAddition.self,
-                #"{"name":{"type":"string"},"peer":{"type":"string"}},"required":["name","peer"],"type":"object"}"#
+                #"{"name":{"type":"string"},"peer":{"type":"string"},"rejoin":{"type":["boolean","null"]}},"required":["name","peer"],"type":"object"}"#
             ),
             (
                 RetentionChange.self,

@@ -50,6 +50,27 @@ import Testing
         #expect(try MemberChange.adding("n3", hello, at: "elsewhere:7707", to: next) == nil)
     }
 
+    @Test func `a removed member that rejoins becomes a learner with its log`() throws {
+        let hello = hello("n4", clusterID: SourceID(high: 1, low: 1))
+        let next = try MemberChange.adding("n4", hello, at: "kb4:7707", to: ClusterFixture.membership, mayHaveLog: true)
+        #expect(next?.members.map(\.role) == [.voter, .voter, .voter, .learner])
+    }
+
+    @Test func `a node only replaces a silent member with its name and address, and another data directory`() throws {
+        let membership = ClusterFixture.membership
+        func names(_ hello: PeerHello, at peer: String) throws -> [String]? {
+            try MemberChange.removingPredecessor(of: hello, at: peer, from: membership) { _ in false }?.members.map(\.name)
+        }
+        #expect(try names(hello("n3"), at: "n3:7707") == ["n1", "n2"])
+        #expect(try names(hello("n3"), at: "elsewhere:7707") == nil)
+        #expect(try names(hello("n4"), at: "n3:7707") == nil)
+        #expect(try names(hello("n3", incarnation: membership.members[2].incarnation), at: "n3:7707") == nil)
+        let refused = refusal { () throws(AdminError) in
+            try MemberChange.removingPredecessor(of: hello("n3"), at: "n3:7707", from: membership) { _ in true }
+        }
+        #expect(refused?.hasPrefix("409 name_taken") == true)
+    }
+
     @Test func `a wrong name, a name that is in use, and a node with a log are refused`() {
         let membership = ClusterFixture.membership
         #expect(

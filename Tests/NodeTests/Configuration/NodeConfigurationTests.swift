@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAPI
 import Common
 import Foundation
 import Logging
@@ -39,6 +40,17 @@ import Testing
         #expect("\(configuration.mysqlAdvertise)" == "127.0.0.1:4000")
     }
 
+    @Test(arguments: ["n1", "n2"]) func `with a list and addresses to join, only the first node of the list may create a cluster`(
+        name: String
+    ) throws {
+        let configuration = try configuration([
+            "--name", name, "--initial-cluster", "n1=127.0.0.1:7707", "--join", "http://127.0.0.1,http://127.0.0.1:8708/", "--rejoin",
+        ])
+        #expect(!configuration.isAlone && configuration.seeds == (name == "n1"))
+        #expect(Joining(configuration)?.urls == ["http://127.0.0.1:8708"])
+        #expect(Joining(configuration)?.addition.rejoin == true)
+    }
+
     @Test func `a node that joins a cluster creates none`() throws {
         let configuration = try configuration(["--join", "http://127.0.0.1:9000/", "--name", "n4"])
         #expect(configuration.join == "http://127.0.0.1:9000")
@@ -54,7 +66,7 @@ import Testing
     @Test(arguments: [
         ["--join", "kb1:8707"], ["--join", "http://"], ["--join", "http://kb1:8707"], ["--join", "ftp://127.0.0.1:8707"],
         ["--join", "http://https://127.0.0.1:8707"],
-        ["--join", "http://127.0.0.1:8707", "--initial-cluster", "n1=127.0.0.1:7707", "--name", "n1"],
+        ["--join", "http://127.0.0.1:8707,"], ["--join", "http://127.0.0.1:8707,http://kb1:8707"], ["--rejoin"],
     ])
     func `a wrong address to join is wrong usage`(arguments: [String]) {
         let error = #expect(throws: NodeError.self) { try self.configuration(arguments) }

@@ -67,25 +67,20 @@ import Testing
         }
     }
 
-    @Test func `a key file that others may read, or that has no key, is refused`() throws {
+    @Test func `a key file that has no key is refused`() throws {
         try withFolder { folder in
             let path = folder + "/secret"
-            func write(_ text: String, mode: Int) throws {
+            func write(_ text: String) throws {
                 try text.write(toFile: path, atomically: false, encoding: .utf8)
-                try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
             }
             let digits = String(repeating: "0a", count: Sealer.keyBytes)
-            for mode in [0o644, 0o640, 0o604, 0o660] {
-                try write(digits, mode: mode)
-                #expect(throws: NodeError.self) { try Sealer(file: path) }
-            }
             for text in ["", "0a", digits + "0", digits + "0a", String(repeating: "zz", count: Sealer.keyBytes), digits + "\n\n0a"] {
-                try write(text, mode: 0o600)
+                try write(text)
                 #expect(throws: NodeError.self, "\(text)") { try Sealer(file: path) }
             }
-            try write(digits + "\n", mode: 0o600)
+            try write(digits + "\n")
             #expect(throws: Never.self) { try Sealer(file: path) }
-            try write(String(repeating: digits + "\n", count: 100), mode: 0o600)
+            try write(String(repeating: digits + "\n", count: 100))
             #expect(throws: NodeError.self) { try Sealer(file: path) }
         }
     }

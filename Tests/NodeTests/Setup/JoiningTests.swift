@@ -12,7 +12,7 @@ import Testing
 @Suite struct JoiningTests {
     private func joining(_ url: String, token: String? = nil, authority: String? = nil) -> Joining {
         Joining(
-            url: url, addition: MemberAddition(name: "n4", peer: "kb4:7707"), token: token.map { SecretBytes(Array($0.utf8)) },
+            urls: [url], addition: MemberAddition(name: "n4", peer: "kb4:7707"), token: token.map { SecretBytes(Array($0.utf8)) },
             authority: authority)
     }
 

@@ -50,6 +50,10 @@ extension Node {
             return isMember
                 ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
         }
+        // Whatever starts such nodes takes a ready one for a part of the majority, and may stop another one.
+        if configuration.rejoins, !state.membership.members.contains(where: { memberID($0) == memberID(identity) && $0.role != .learner }) {
+            return "this node copies the log, and does not vote yet"
+        }
         guard state.epoch > 0 || state.settings.upstream.urls.isEmpty else {
             return "no events have been received from the upstream yet: \(clusterView().upstream.reason ?? "connecting")"
         }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import kingbus_node
 
-@Suite struct RetentionScheduleTests {
+@Suite struct RepeatingServiceTests {
     /// Work that waits until the test ends it, even if it is cancelled.
     private final class Waiting: Sendable {
         private let waiter = Mutex<CheckedContinuation<Void, Never>?>(nil)
@@ -24,7 +24,7 @@ import Testing
     @Test(.timeLimit(.minutes(5))) func `a node stops though a purge waits for a commit that does not come`() async throws {
         let waiting = Waiting()
         let group = ServiceGroup(
-            services: [RetentionSchedule { await waiting.work() }], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+            services: [RepeatingService { await waiting.work() }], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         async let ended: Void = group.run()
         while !waiting.isWaiting { await Task.yield() }
 

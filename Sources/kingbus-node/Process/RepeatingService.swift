@@ -1,8 +1,8 @@
 import ServiceLifecycle
 
 /// Repeats its work, with a pause after each run, until the node stops.
-struct RetentionSchedule: Service {
-    /// The pause between two runs. A new segment is noticed after this time.
+struct RepeatingService: Service {
+    /// The pause between two runs.
     private static let interval = Duration.seconds(1)
 
     let work: @Sendable () async -> Void
