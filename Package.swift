@@ -207,7 +207,8 @@ let package = Package(
             swiftSettings: settings
         ),
         .testTarget(
-            name: "IntegrationTests", dependencies: ["BinlogInput", "Common", "CZlib", "TestSupport"],
+            name: "IntegrationTests",
+            dependencies: ["BinlogInput", "Common", "CZlib", "TestSupport", .product(name: "Yams", package: "Yams")],
             exclude: ["Clients/Python", "Inspection/SQL"], swiftSettings: settings),
         .testTarget(name: "LogTests", dependencies: ["Common", "Log", "TestSupport"], swiftSettings: settings),
         .testTarget(

@@ -5,9 +5,12 @@ COPY . .
 RUN scripts/package deb --output /package
 
 FROM debian:bookworm-slim
+# Kubernetes can only check a number for runAsNonRoot. Existing volumes belong to this one.
+RUN groupadd --system --gid 999 kingbus && \
+    useradd --system --uid 999 --gid 999 --home-dir /var/lib/kingbus --no-create-home --shell /usr/sbin/nologin kingbus
 RUN --mount=type=bind,from=build,source=/package,target=/package \
     apt-get update && apt-get install --yes /package/*.deb && rm -rf /var/lib/apt/lists/*
-USER kingbus
+USER 999:999
 WORKDIR /var/lib/kingbus
 VOLUME /var/lib/kingbus
 EXPOSE 3307 7707 8707

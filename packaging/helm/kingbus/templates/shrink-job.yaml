@@ -1,0 +1,48 @@
+{{- $name := include "kingbus.name" . -}}
+# Removes members before Kubernetes stops their pods. If the cluster refuses, because the rest would have no majority, the upgrade fails and
+# all pods stay. A pod that stops cannot do this itself: it does not know whether it will start again.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-shrink
+  labels:
+    {{- include "kingbus.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 2
+  activeDeadlineSeconds: 240
+  template:
+    metadata:
+      labels:
+        {{- include "kingbus.release" . | nindent 8 }}
+        app.kubernetes.io/component: shrink
+    spec:
+      {{- include "kingbus.pod" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: shrink
+          {{- include "kingbus.container" . | nindent 10 }}
+          command: [sh, -euc]
+          args:
+            - |
+              if ! members=$(kingbus-ctl members list --output json); then
+                # An upgrade that stops no pod may be the one that repairs the cluster.
+                getent hosts {{ $name }}-{{ int .Values.replicas }}.{{ include "kingbus.podDomain" . }} >/dev/null || exit 0
+                echo "No pod is stopped, because the cluster cannot be asked to remove its member." >&2
+                exit 1
+              fi
+              for member in $(echo "$members" | grep -oE '"{{ $name }}-[0-9]+"' | tr -d '"' | sort -urV); do
+                [ "${member##*-}" -lt {{ int .Values.replicas }} ] || kingbus-ctl members remove "$member" --yes
+              done
+          env:
+            - {name: KINGBUS_ADMIN, value: {{ include "kingbus.adminURLs" (list . .Values.replicas) | quote }}}
+            - {name: KINGBUS_TOKEN_FILE, value: /run/kingbus/secrets/token}
+            - {name: KINGBUS_CA, value: /run/kingbus/tls/ca.crt}
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+          volumeMounts:
+            {{- include "kingbus.secretMounts" . | nindent 12 }}
+      volumes:
+        {{- include "kingbus.secretVolumes" . | nindent 8 }}

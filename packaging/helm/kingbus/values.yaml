@@ -1,0 +1,61 @@
+# docs/kubernetes.md explains how to install and change a cluster.
+
+# The number of nodes, 1 to 9. Three continue when one fails, and five when two fail. Change it with helm upgrade.
+replicas: 3
+
+# The image of packaging/Dockerfile. The default tag is the release of the chart.
+image:
+  repository: kingbus
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The MySQL servers to read from, as mysql://repl@db1:3306, and the first user for replicas. They only describe a new cluster.
+upstream: []
+replicaUser: repl
+
+# The Secret with the keys secret, token, replica-password and upstream-password. The default is the name of the StatefulSet.
+# All its keys are files in /run/kingbus/secrets.
+secretName: ""
+# Whether this Secret also has the key read-token, for clients that may only read.
+readToken: false
+# The Secret with tls.crt, tls.key and ca.crt. The default is the name of the StatefulSet with -tls.
+tlsSecretName: ""
+
+# More options of kingbus-node, as in its configuration file. A change restarts the nodes, one at a time. For example:
+#   retain-bytes: 80GiB
+#   log-format: json
+options: {}
+
+# The volume of each node. Without retention, the log grows until the volume is full. Kubernetes refuses later changes of these values.
+storage:
+  size: 100Gi
+  className: ""
+
+resources:
+  requests:
+    cpu: 500m
+    memory: 384Mi
+
+# required: never two nodes on one machine. preferred: only if there are too few machines.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+
+# The Service for replicas.
+service:
+  type: ClusterIP
+  annotations: {}
+
+clusterDomain: cluster.local
+# Use "[::]" if the pods have IPv6 addresses.
+listenAddress: 0.0.0.0
+
+# The numbers of the user kingbus in the image.
+user: 999
+group: 999
+
+# If true, pods start without kingbus-node, so that kingbus-ctl recover can use their data directories.
+maintenance: false
