@@ -47,7 +47,7 @@ extension IntegrationTests {
             let files = certificates.flags("n1")
             let folder = try TemporaryFolder("tokens")
             let (token, old) = (
-                try folder.write("first token of the test\n", to: "admin"), try folder.write("first token of the test\n", to: "old")
+                try folder.write("first-token-of-the-test\n", to: "admin"), try folder.write("first-token-of-the-test\n", to: "old")
             )
             let options = try folder.write("admin-token-file: \(token)\n", to: "options")
             let node = try await NodeProcess.start(upstreamPort: nil, flags: files + ["--config", options])
@@ -56,7 +56,7 @@ extension IntegrationTests {
                     try Repository.program("kingbus-ctl"), ["--admin", node.adminURL, "--token-file", file, "status", "--output", "json"])
             }
             _ = try folder.write("admin-token-", to: "options")
-            _ = try folder.write("second token of the test\n", to: "admin")
+            _ = try folder.write("second-token-of-the-test\n", to: "admin")
             try await eventually("the old token to be refused") { try await status(old).status == .code(77) }
 
             let whole = try String(contentsOfFile: files[1], encoding: .utf8)
