@@ -18,6 +18,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case openFileLimit = "open_file_limit"
     case readerMemory = "reader_memory"
     case certificateExpires = "certificate_expires"
+    case reloadFailed = "reload_failed"
     case secretChange = "secret_change"
     case secretWrong = "secret_wrong"
     case secretLost = "secret_lost"

@@ -25,6 +25,8 @@ struct ClusterObserver: Sendable {
     let budgets: Budgets
     /// The certificates that the options name.
     let certificates: Reloadable<[CertificateDates]>
+    /// Set while the node refuses a changed certificate, token or secret file.
+    let reloadAlert = Reloadable<AlertAnswer?>(nil)
     /// The last reports of the other members.
     let reports = ClusterReports()
 
@@ -141,6 +143,7 @@ struct ClusterObserver: Sendable {
         }
         alerts += budgets.reached.alerts()
         alerts += certificates.value.compactMap { $0.alert(at: Int64(UnixTime.now.seconds)) }
+        if let alert = reloadAlert.value { alerts.append(alert) }
         alerts += repair.status.damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter) }
         guard isLeader else { return alerts }
         if upstream.status.fullDisks.contains(.others) {
