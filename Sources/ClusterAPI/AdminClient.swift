@@ -278,7 +278,8 @@ package struct AdminClient: Sendable {
         } catch let error as NIOTooManyBytesError {
             throw ClusterError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
         } catch {
-            let failure = ClusterError(.unreachable, "\(endpoint) (\(Self.reason(error, within: time)))")
+            let failure = ClusterError(
+                .unreachable, "\(endpoint) (\(Self.reason(error, within: time))\(Self.schemeAdvice(error, endpoint)))")
             // A request is cancelled if another node has answered.
             if !Task.isCancelled { known.addresses.withLock { $0.failed(endpoint, failure, after: ContinuousClock.now - start, at: .now) } }
             throw failure
@@ -318,6 +319,15 @@ package struct AdminClient: Sendable {
                 hint: "upgrade it, or name the address of an upgraded node", reason: known?.code)
         default: return ClusterError(.failure, message, hint: hint, reason: known?.code)
         }
+    }
+
+    /// Names the other scheme, if the error is one that the wrong scheme causes; otherwise empty.
+    private static func schemeAdvice(_ error: any Error, _ endpoint: String) -> String {
+        guard endpoint.hasPrefix("http://") else {
+            return ConnectionReason.tlsName(of: error) == "WRONG_VERSION_NUMBER" ? "; write http:// instead" : ""
+        }
+        let isClosed = error as? HTTPClientError == .remoteConnectionClosed || (error as? IOError)?.errnoCode == ECONNRESET
+        return isClosed ? "; if the port uses TLS, write https:// instead" : ""
     }
 
     /// Short: in full, the HTTP client's own errors would show the token.

@@ -1,16 +1,19 @@
 import Common
 import Hummingbird
+import Logging
 import NodeBase
 
 /// Checks whether a request is allowed, and answers 401 or 403 if not, before any other part of it is read.
 struct AccessMiddleware: RouterMiddleware {
     let tokens: Reloadable<AdminTokens>
     private let isLoopback: Bool
+    private let refusedChanges: RefusedChanges
     /// Probes and the live page need no token, and may use any host name.
     private static let openPaths = ["/", "/healthz", "/readyz", "/v1/servers/{name}/primary", "/v1/servers/{name}/replica"]
         .map(AdminPath.init)
 
-    init(tokens: Reloadable<AdminTokens>, listen: HostPort) {
+    init(tokens: Reloadable<AdminTokens>, listen: HostPort, logger: Logger) {
+        refusedChanges = RefusedChanges(logger: logger)
         self.tokens = tokens
         isLoopback = listen.isLoopback
     }
@@ -33,7 +36,12 @@ struct AccessMiddleware: RouterMiddleware {
                     hint: "use http://127.0.0.1 or http://localhost, or give the node an --admin-token-file")
             }
             let isChange = request.method != .get && request.method != .head
-            context.token = try tokens.value.authorize(request.headers[.authorization], isChange: isChange)
+            do throws(AdminError) {
+                context.token = try tokens.value.authorize(request.headers[.authorization], isChange: isChange)
+            } catch {
+                if isChange { refusedChanges.note(ChangeOrigin(request, context), reason: error.message) }
+                throw error
+            }
         }
         return try await next(request, context)
     }

@@ -63,7 +63,7 @@ package struct AdminServer: Service {
         self.phase = phase
         self.logger = logger
         self.onListening = onListening
-        access = AccessMiddleware(tokens: self.tokens, listen: listen)
+        access = AccessMiddleware(tokens: self.tokens, listen: listen, logger: logger)
         operations = Reloadable(nil)
         if let backend { serve(backend) }
     }

@@ -147,7 +147,8 @@ enum OpenAPIDescriptions {
         "ConsumerAddition.hold_bytes":
             "The most that is kept for the consumer, in addition to what is kept anyway: bytes, or a text like 50GiB.",
         "needed_index": "The first entry of the first file that the consumer needs.",
-        "behind_bytes": "The size of the log from that file on.",
+        "behind_bytes": "The size of the log from that file on. It is kept for the consumer, which may have read all of it.",
+        "Consumer.lag_transactions": "Transactions that the consumer lacks. Null if it is not known, as while it is not connected.",
         "expand_compressed": "Whether the consumer gets compressed transactions as uncompressed events.",
         "is_user": "Whether the MySQL port has a user of this name. Without one, the consumer cannot log in.",
         "users": "The users of the MySQL port.",

@@ -377,6 +377,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
         if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }
+        // These tasks switch semi-synchronous replication on. The status shows that only after ``Upstream`` has seen it.
+        if [.open, .restoreWaiting, .restorePrimary].contains(ended.task) { upstream.checkServerInUse() }
     }
 
     /// Waits for an answer from another thread.

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Glibc
 import Raft
 
 /// Stores what members have reported about their data directories, for the next run of this process.
@@ -36,5 +37,8 @@ package struct PeerMemoryFile: Sendable {
                 member: member.rawValue, run: memory.run, ballot: memory.ballot, keptIndex: memory.keptIndex)
         }
         try JSONEncoder().encode(records).write(to: URL(filePath: path), options: .atomic)
+        // Foundation lets all users read a new file, unlike the other files of the data directory.
+        var status = stat()
+        if stat(path, &status) == 0 { chmod(path, status.st_mode & 0o640) }
     }
 }

@@ -72,6 +72,11 @@ extension Upstream {
         let (begins, serves) = (progress.hasBegun && !connection.hasBegun, progress.hasServed && !connection.hasServed)
         connection.hasBegun = progress.hasBegun
         connection.hasServed = progress.hasServed
+        // A person has switched semi-synchronous replication on. The next regular check may be a minute away.
+        if !connection.wasAwaited, progress.awaitedEnd != nil {
+            connection.wasAwaited = true
+            if connection.semiSync?.isEnabled == false { checkServerInUse() }
+        }
         self.connection = connection
         if serves { choice.served(connection.candidate, at: .now()) }
         if begins {
@@ -173,6 +178,8 @@ struct DumpConnection {
     var variables: UpstreamVariables?
     /// How the server waits for ACKs; nil if it has no semi-synchronous replication.
     var semiSync: SemiSyncSettings?
+    /// Whether the server has asked for an ACK.
+    var wasAwaited = false
     var acknowledgement = Acknowledgement()
     /// The timer for checks of the candidates.
     var probe: RepeatedTask?

@@ -41,6 +41,22 @@ extension Upstream {
 
     // MARK: - The server in use
 
+    /// The time after which a check that is wanted at once is tried again, while another one is under way.
+    private static let checkDelay = TimeAmount.milliseconds(50)
+
+    /// Checks the server in use as soon as possible, because its settings have changed. Any thread may call this.
+    package func checkServerInUse() { loop.execute { [self] in if let connection { checkWhenIdle(connection) } } }
+
+    private func checkWhenIdle(_ wanted: DumpConnection) {
+        guard isInUse(wanted), let connection, watch.mayAsk(connection.candidate, at: .now()) else { return }
+        // A check that is under way may have got its answers before the change.
+        guard connection.hasBegun, !connection.isProbing else {
+            loop.assumeIsolated().scheduleTask(in: Self.checkDelay) { [self] in checkWhenIdle(wanted) }
+            return
+        }
+        check(connection)
+    }
+
     /// Checks the server in use. The dump does not show that the server was reset, that it now replicates from this cluster, that its host name now
     /// leads to another server, or that its settings were changed.
     private func check(_ connection: DumpConnection) {
@@ -59,6 +75,7 @@ extension Upstream {
                         return disconnect(because: .retry(.upstreamSettings, "the upstream has semi-synchronous replication now"))
                     }
                     self.connection?.semiSync = facts.semiSync
+                    publishStatus()
                 }
                 shared.withLock { $0.serverExecuted = executed }
                 noteAlone(GTIDSet(), at: connection.candidate)

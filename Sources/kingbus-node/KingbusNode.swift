@@ -51,7 +51,7 @@ struct KingbusNode: AsyncParsableCommand {
 
     @Option(help: "A YAML file with these options (data-dir for --data-dir).", completion: .file(extensions: ["yaml", "yml"]))
     var config: String?
-    @Flag(help: "Only check the options and the files that they name. The exit code is 0 if they can be used, and 64 if not.")
+    @Flag(help: "Only check the options and their files, and warn about likely mistakes. The exit code is 64 if the node cannot start.")
     var checkConfig = false
     @Option(help: "This node's name in the cluster (default: the host name).")
     var name: String?
@@ -151,12 +151,8 @@ struct KingbusNode: AsyncParsableCommand {
 
     func run() async throws {
         do {
-            let configuration = try NodeConfiguration(self)
-            guard !checkConfig else {
-                try configuration.checkFiles()
-                return print("the configuration can be used")
-            }
-            LineLogHandler.setFormat(configuration.logFormat)
+            let configuration = try NodeConfiguration(self, onLogFormat: LineLogHandler.setFormat)
+            guard !checkConfig else { return try configuration.check() }
             let arguments = Array(CommandLine.arguments.dropFirst())
             try await Node.run(configuration) { try NodeConfiguration(Self.parse(arguments)) }
         } catch let error as NodeError {

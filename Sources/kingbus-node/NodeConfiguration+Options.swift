@@ -9,12 +9,22 @@ import ToolArguments
 
 /// Reads the configuration from the command line, the environment and the configuration file.
 extension NodeConfiguration {
+    /// - Parameter onLogFormat: called as soon as the format of the log is known, so that the errors in other options can have it.
     /// - Throws: ``NodeError`` that names the option that is wrong.
-    init(_ command: KingbusNode) throws {
+    init(
+        _ command: KingbusNode, environment: [String: String] = ProcessInfo.processInfo.environment,
+        onLogFormat: (LogFormat) -> Void = { _ in }
+    ) throws {
         hidePasswordsInArguments(CommandLine.unsafeArgv, count: Int(CommandLine.argc))
-        let environment = ProcessInfo.processInfo.environment
+        if let format = command.logFormat ?? environment["KINGBUS_LOG_FORMAT"].flatMap(LogFormat.init(rawValue:)) { onLogFormat(format) }
         let sources = try OptionSources(
             environment: environment, path: command.config ?? environment["KINGBUS_CONFIG"], known: Self.options)
+        let format = command.logFormat?.rawValue ?? sources.value("log-format") ?? "text"
+        guard let logFormat = LogFormat(rawValue: format) else {
+            throw NodeError("--log-format must be text or json, not \(format)", exitCode: 64)
+        }
+        onLogFormat(logFormat)
+        optionWarnings = sources.warnings
         func text(_ flag: String?, _ option: String) -> String? { flag ?? sources.value(option) }
         func address(_ flag: String?, _ option: String, default fallback: HostPort) throws -> HostPort {
             guard let text = text(flag, option) else { return fallback }
@@ -27,6 +37,7 @@ extension NodeConfiguration {
         name = text(command.name, "name") ?? Self.hostName
         guard !name.isEmpty, name.utf8.count <= 255 else { throw NodeError("--name must have 1 to 255 bytes", exitCode: 64) }
         dataDirectory = text(command.dataDir, "data-dir") ?? "./kingbus-data"
+        guard !dataDirectory.isEmpty else { throw NodeError("--data-dir is empty; name a folder, or leave the option out", exitCode: 64) }
         initialCluster = try text(command.initialCluster, "initial-cluster").map(InitialCluster.init(parsing:))
         join = try text(command.join, "join").map(Self.joinURL)
         forcesNewCluster = try command.forceNewCluster || sources.flag("force-new-cluster")
@@ -52,8 +63,7 @@ extension NodeConfiguration {
         if let file = text(command.upstreamPasswordFile, "upstream-password-file") {
             upstreamPassword = try Passwords.read(file: file, option: "upstream-password-file")
         } else if let password = passwordInURL {
-            LineLogHandler.report(
-                "warning: other users of this machine can see a password in a URL; use --upstream-password-file", at: .warning)
+            optionWarnings.append("other users of this machine can see a password in a URL; use --upstream-password-file")
             upstreamPassword = SecretBytes(Array(password.utf8))
         } else if let password = environment["KINGBUS_UPSTREAM_PASSWORD"] ?? environment["MYSQL_PWD"] {
             upstreamPassword = SecretBytes(Array(password.utf8))
@@ -63,9 +73,15 @@ extension NodeConfiguration {
             let file = text(command.replicaPasswordFile, "replica-password-file")
             let password = try file.map { try Passwords.read(file: $0, option: "replica-password-file") } ?? SecretBytes([])
             if let objection = ReplicaPassword.objection(toByteCount: password.withBytes(\.count)) {
-                LineLogHandler.report("warning: --replica-password-file: \(objection)", at: .warning)
+                optionWarnings.append("--replica-password-file: \(objection)")
+            }
+            if file == nil, environment["KINGBUS_REPLICA_PASSWORD"] != nil {
+                optionWarnings.append(
+                    "--replica-user has no password: only kingbus-ctl reads KINGBUS_REPLICA_PASSWORD; use --replica-password-file")
             }
             replicaUser = (user, password)
+        } else if text(command.replicaPasswordFile, "replica-password-file") != nil {
+            optionWarnings.append("--replica-password-file is ignored without --replica-user")
         }
         startSet = try text(command.startGtidSet, "start-gtid-set").map { text in
             do throws(CodecError) { return try GTIDSet(parsing: text.asTypedGTIDSet) } catch {
@@ -119,11 +135,7 @@ extension NodeConfiguration {
             throw NodeError("--log-level must be trace, debug, info, notice, warning, error or critical, not \(level)", exitCode: 64)
         }
         logLevel = parsed
-        let format = command.logFormat?.rawValue ?? sources.value("log-format") ?? "text"
-        guard let logFormat = LogFormat(rawValue: format) else {
-            throw NodeError("--log-format must be text or json, not \(format)", exitCode: 64)
-        }
-        self.logFormat = logFormat
+        try checkPorts()
         try checkInitialCluster()
         try checkJoin()
         try checkExposure()

@@ -53,6 +53,10 @@ import Testing
         }
 
         #expect(try access() == ClusterAccess(endpoints: ["http://file:1"], tokenFile: "/file", authority: "/file"))
+        let refusal = ClusterError(.notPermitted, "it needs a token")
+        let other = try access("--admin", "http://other:1")
+        #expect(other.tokenFile == nil && other.explained(refusal).description.contains("only to the addresses in that file"))
+        #expect(try access().explained(refusal) == refusal)
         environment.variables?["KINGBUS_ADMIN"] = "http://variable:1"
         environment.variables?["KINGBUS_TOKEN_FILE"] = "/variable"
         environment.variables?["KINGBUS_CA"] = ""

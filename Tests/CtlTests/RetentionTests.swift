@@ -74,14 +74,29 @@ import Testing
             name: "cdc", state: .purged, connected: false, holdBytes: 1024, neededIndex: 1, behindBytes: 4096, expandCompressed: false)
         #expect(
             ConsumersAnswer(consumers: [consumer]).text == """
-                CONSUMER  STATE                          CONNECTED  BEHIND   HOLDS UP TO
-                cdc       purged: what it needs is gone  no         4.0 KiB  1.0 KiB
+                CONSUMER  STATE                          CONNECTED  UNSENT  KEPT FOR IT  HOLDS UP TO  EXPAND COMPRESSED
+                cdc       purged: what it needs is gone  no         -       4.0 KiB      1.0 KiB      no
 
                 """)
         #expect(ConsumersAnswer(consumers: []).text.hasPrefix("there are no consumers"))
         var lost = consumer
         lost.isUser = false
         #expect(ConsumersAnswer(consumers: [lost]).text.contains("no: there is no such user"))
+        var reading = consumer
+        (reading.lagTransactions, reading.expandCompressed) = (1, true)
+        #expect(ConsumersAnswer(consumers: [reading]).text.contains(/1 transaction +4.0 KiB +1.0 KiB +yes/))
+    }
+
+    @Test("the error for a wrong size or time shows a right one", arguments: ["--retain-bytes", "--retain-age", "--segment-size"])
+    func wrongAmount(option: String) {
+        let error = #expect(throws: (any Error).self) { try RetentionCommand.Set.parse([option, "500G"]) }
+        let message = error.map { RetentionCommand.Set.message(for: $0) } ?? ""
+        #expect(message.contains(option == "--retain-age" ? "12h" : "500GiB"))
+    }
+
+    @Test("all commands that remove something take --yes", arguments: ["users", "consumers", "members", "servers"])
+    func yes(group: String) throws {
+        _ = try KingbusCtl.parseAsRoot([group, "remove", "name", "--yes"])
     }
 
     @Test("the list of segments shows when each began, its transactions, and the total size")

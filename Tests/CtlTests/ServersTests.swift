@@ -83,6 +83,8 @@ import Testing
         var servers = answer(.open, "db1", epoch: 1, problems: ["its user could not undo transactions there after a failover"]).servers
         (servers[1].role, servers[1].standing, servers[1].missingGTIDSet) = (.left, .undoing, "\(SampleStatus.source):3-14")
         servers[1].problems = ["it cannot become the primary: it does not answer"]
+        #expect(ServerTable(servers: servers, alerts: []).lines[2].hasPrefix("db2     gone (was the primary)  "))
+        servers[1].reachedBy = ["n1"]
         var table = ServerTable(servers: servers, alerts: [])
         #expect(
             table.lines == [

@@ -52,7 +52,9 @@ enum SampleStatus {
         let status = try SampleStatus.status(SampleStatus.json(upstream: upstream))
         #expect(status.complaints.count == 1 && status.isTakingOver)
         let alert = #"{"code":"upstream_unreachable","message":"db1 does not answer","hint":""}"#
-        #expect(try SampleStatus.status(SampleStatus.json(upstream: upstream, alerts: alert)).complaints.count == 2)
+        #expect(
+            try SampleStatus.status(SampleStatus.json(upstream: upstream, alerts: alert)).complaints.map(\.code) == ["upstream_unreachable"]
+        )
     }
 
     @Test("a cluster without an upstream is healthy")
@@ -68,27 +70,30 @@ enum SampleStatus {
         let status = try SampleStatus.status(Array(old.utf8))
         #expect(status.featureLevel == nil && status.members.allSatisfy { $0.version == nil && $0.featureLevel == nil })
         #expect(status.refused == nil)
-        #expect(status.complaints == ["the upstream db1 is switching"])
+        #expect(status.complaints.map(\.message) == ["the upstream db1 is switching"])
     }
 
     @Test(
         "everything that needs attention is listed",
         arguments: [
-            (SampleStatus.json(leader: "null"), "there is no leader"),
-            (SampleStatus.json(reachable: false), "member n1 is not reachable"),
+            (SampleStatus.json(leader: "null"), "there is no leader [no_leader]"),
+            (SampleStatus.json(reachable: false), "member n1 is not reachable [member_unreachable]"),
             (
                 SampleStatus.json(upstream: SampleStatus.upstream(state: "blocked", reason: "\"purged\"")),
                 "the upstream db1 is blocked: purged"
             ),
-            (SampleStatus.json(upstream: SampleStatus.upstream(state: "stopped")), "the upstream db1 is stopped"),
-            (SampleStatus.json(alerts: #"{"code":"disk","message":"disk nearly full","hint":"purge"}"#), "disk nearly full; purge"),
+            (
+                SampleStatus.json(upstream: SampleStatus.upstream(state: "stopped")),
+                "the upstream db1 is stopped. Start it again with: kingbus-ctl upstream start"
+            ),
+            (SampleStatus.json(alerts: #"{"code":"disk","message":"disk nearly full","hint":"purge"}"#), "disk nearly full [disk]; purge"),
             (
                 SampleStatus.json(leader: "null", reachable: false, alerts: #"{"code":"member_removed","message":"gone","hint":"stop"}"#),
-                "gone; stop"
+                "gone [member_removed]; stop"
             ),
         ])
     func degraded(json: [UInt8], complaint: String) throws {
-        #expect(try SampleStatus.status(json).complaints == [complaint])
+        #expect(try SampleStatus.status(json).complaints.map { $0.headline.withHint($0.hint) } == [complaint])
     }
 
     @Test("a new leader that is about to pull is waited for, and an upstream with an alert is not")
@@ -151,6 +156,48 @@ enum SampleStatus {
                 healthy
 
                 """))
+    }
+
+    private func text(_ status: StatusAnswer) -> String { StatusText(status: status, palette: Palette(isOn: false)).text }
+
+    @Test("each cause is printed once, with its code and its hint")
+    func alerts() throws {
+        let upstream = SampleStatus.upstream(state: "connecting", reason: "\"db1 refuses the login\"")
+        let alert = #"{"code":"upstream_access_denied","message":"n1: db1 refuses the login","hint":"Set the password."}"#
+        var status = try SampleStatus.status(SampleStatus.json(upstream: upstream, alerts: alert))
+        #expect(text(status).hasSuffix("\n\ndegraded: n1: db1 refuses the login [upstream_access_denied]\n  Set the password.\n"))
+        #expect(text(status).ranges(of: "refuses the login").count == 1)
+        status.leader = nil
+        status.alerts.append(AlertAnswer(code: .noLeader, message: "there is no leader", hint: "Start n2."))
+        #expect(text(status).contains("\n\ndegraded: there is no leader [no_leader]\n  Start n2.\n"))
+    }
+
+    @Test("what is not known any more is not printed as if it were")
+    func unknown() throws {
+        let json = SampleStatus.json(reachable: false, upstream: SampleStatus.upstream(state: "connecting"))
+        let text = text(try SampleStatus.status(json))
+        #expect(text.contains(/\nn1 +- +no +- +- +\S+ +\S+ +\S+ +- +was 0.2.0\n/), "\(text)")
+        #expect(!text.contains("semi-sync"))
+    }
+
+    @Test("the text stays short with many readers, refusals, alerts and source servers")
+    func crowd() throws {
+        var status = try SampleStatus.status(SampleStatus.json())
+        let set = (1000..<2000).map { "\(SampleStatus.source.dropLast(4))\($0):1-5" }.joined(separator: ",")
+        (status.executedGTIDSet, status.purgedGTIDSet, status.upstream.missingGTIDSet) = (set, set, set)
+        status.replicas = Array(repeating: status.replicas[0], count: 900)
+        status.replicas[700].lagTransactions = 4711
+        let refused = RefusedReader(
+            node: "n1", user: "a\u{202e}b", address: "10.0.0.8", host: nil, serverID: nil, serverUUID: nil, first: "t", last: "t", count: 1,
+            code: 1236, reason: "it needs \(set)")
+        status.refused = Array(repeating: refused, count: 150)
+        status.alerts = Array(repeating: AlertAnswer(code: .replicaServerID, message: "a\u{1b}b has \(set)", hint: "h"), count: 900)
+        let text = text(status)
+        #expect(text.count { $0 == "\n" } < 65 && text.utf8.count < 8000, "\(text)")
+        for part in ["5000 transactions of 1000 servers", "4711 transactions", "… and 880 more", "… and 145 more", "… and 895 more"] {
+            #expect(text.contains(part), "\(part)")
+        }
+        #expect(!text.unicodeScalars.contains { ["\u{202e}", "\u{1b}"].contains($0) })
     }
 
     @Test("sizes are shown in a suitable unit")

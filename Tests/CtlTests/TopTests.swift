@@ -39,7 +39,18 @@ import Testing
         #expect(view.status.alerts.first?.message.hasPrefix("member n1 does not answer: http://n1:1 (Connection refused)") == true)
         #expect(view.outcome == .degraded)
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
-        #expect(lines.contains { $0.wholeMatch(of: /n1 +\w+ +unreachable +- +- +- .*/) != nil })
+        #expect(lines.contains { $0.wholeMatch(of: /n1 +- +unreachable +- +- +- .*/) != nil })
+    }
+
+    @Test func `if no node answers any more, the last answer is not shown as the state of the cluster`() throws {
+        var answer = status("n2")
+        answer.replicas = [replica(lag: 0)]
+        var picture = ClusterPicture(endpoints: ["http://proxy:1"], at: start)
+        picture.add(answer, from: "http://proxy:1", at: start)
+        let view = try #require(picture.view(at: start + .seconds(30)))
+        let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
+        #expect(lines[0] == "cluster c: no node has answered for 30 s" && view.outcome == .degraded)
+        #expect(lines.count == 6 && lines.suffix(3).allSatisfy { $0.contains(" unreachable ") }, "\(lines)")
     }
 
     @Test func `a member that sends no reports, or whose disk stands still, is marked before there is an alert`() throws {
@@ -70,8 +81,9 @@ import Testing
             answer.replicas = [replica(lag: lag)]
             picture.add(answer, from: "http://n2:1", at: start + .seconds(second))
         }
-        let consumer = ConsumerStatus(
+        var consumer = ConsumerStatus(
             name: "cdc", state: .held, connected: true, holdBytes: 1, neededIndex: 1, behindBytes: 2048, expandCompressed: false)
+        consumer.lagTransactions = 14
         picture.consumers = [consumer]
         picture.servers = [
             ServerStatus(
@@ -83,7 +95,7 @@ import Testing
         #expect(view.replicaRates == ["n2/7": 5])
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
         #expect(lines.contains("log       committed to 9, 10 transactions/s"))
-        #expect(lines.contains("cdc       held   yes        2.0 KiB  5 transactions/s"))
+        #expect(lines.contains("cdc       held   yes        14 transactions  2.0 KiB      5 transactions/s"))
         #expect(lines.contains("db1     primary  -    0 transactions  db1:3306") && lines.contains("db1: it is slow"))
         #expect(lines.contains("7        n2    cdc   a        streaming  14 transactions  5 transactions/s"))
         let json = String(decoding: try JSON.encode(view), as: UTF8.self)

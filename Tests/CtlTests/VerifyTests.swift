@@ -169,6 +169,6 @@ import Testing
     func complaints() throws {
         let alert = #"{"code":"member_unreachable","message":"member n1 is not reachable: nothing was heard","hint":"h"}"#
         #expect(
-            try SampleStatus.status(SampleStatus.json(reachable: false, alerts: alert)).complaints == ["member n1 is not reachable"])
+            try SampleStatus.status(SampleStatus.json(reachable: false, alerts: alert)).complaints.map(\.hint) == ["h"])
     }
 }

@@ -27,8 +27,10 @@ public struct ConsumerStatus: Codable, Hashable, Sendable {
     public var holdBytes: UInt64
     /// Index of the first segment that it needs.
     public var neededIndex: UInt64
-    /// The size of the log from that segment on.
+    /// The size of the log from that segment on. It is kept for the consumer, which may have read all of it.
     public var behindBytes: UInt64
+    /// How many transactions it lacks; nil if this is not known, as while it is not connected. Release 0.4.0 does not send it.
+    @Nullable package var lagTransactions: UInt64? = nil
     /// See ``ConsumerAddition/expandCompressed``.
     public var expandCompressed: Bool
     /// Whether the MySQL port has a user of this name. If not, the consumer cannot log in. Nil from older nodes.
@@ -53,6 +55,7 @@ public struct ConsumerStatus: Codable, Hashable, Sendable {
         case holdBytes = "hold_bytes"
         case neededIndex = "needed_index"
         case behindBytes = "behind_bytes"
+        case lagTransactions = "lag_transactions"
         case expandCompressed = "expand_compressed"
         case isUser = "is_user"
     }

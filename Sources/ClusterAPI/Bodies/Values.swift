@@ -107,6 +107,17 @@ public struct ByteAmount: Codable, Hashable, Sendable {
     public init(from decoder: any Decoder) throws { count = try decoder.amount(QuantityText.bytes) }
 
     public func encode(to encoder: any Encoder) throws { try count.encode(to: encoder) }
+
+    /// If a size of the log or the disk is smaller than this, its unit was probably forgotten. No segment is that small.
+    package static let smallestLikely: UInt64 = 1 << 20
+
+    /// A warning if this is too small for a limit of what is kept of the log; otherwise nil.
+    ///
+    /// - Parameter option: the option that gives the limit, with its dashes.
+    package func warning(asLimit option: String) -> String? {
+        guard count < Self.smallestLikely else { return nil }
+        return "\(option) is only \(count) bytes, so it keeps nothing but the newest segment; write a size with a unit, as in 100GiB"
+    }
 }
 
 /// A duration in a request: a number of seconds, or a text like `7d`.

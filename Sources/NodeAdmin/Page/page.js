@@ -10,10 +10,13 @@ const $ = id => document.getElementById(id);
 const opened = performance.now();
 const seen = { at: -Infinity, clock: null, status: null, servers: [], waitsFor: null, consumers: [], retention: null, segments: null, failure: null };
 
+/** Anyone can try to log in under any name. Its characters must not change the direction of the text after it. */
+const clean = text => text.replace(/[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g, "?");
+
 function element(namespace, name, attributes, children) {
   const made = document.createElementNS(namespace, name);
   for (const [key, value] of Object.entries(attributes || {})) if (value != null) made.setAttribute(key, value);
-  made.append(...children.flat(9).filter(child => child != null));
+  made.append(...children.flat(9).filter(child => child != null).map(child => typeof child === "string" ? clean(child) : child));
   return made;
 }
 const h = (name, attributes, ...children) => element("http://www.w3.org/1999/xhtml", name, attributes, children);
@@ -34,7 +37,7 @@ function morph(old, fresh) {
   while (old.childNodes.length > next.length) old.lastChild.remove();
 }
 
-function say(id, text) { if ($(id).textContent !== text) $(id).textContent = text; }
+function say(id, text) { if ($(id).textContent !== clean(text)) $(id).textContent = clean(text); }
 
 const count = number => number.toLocaleString("en", { maximumFractionDigits: number < 10 ? 1 : 0 });
 const plural = (number, one, many = `${one}s`) => `${count(number)} ${number === 1 ? one : many}`;
@@ -148,6 +151,19 @@ function transactions(set) {
   return total;
 }
 
+/** The longest GTID set, or other word, that is shown whole. */
+const LONGEST_WORD = 300;
+
+/** A GTID set, or its size if it is long. */
+function briefSet(set) {
+  if (set.length <= LONGEST_WORD) return h("code", {}, set || "nothing");
+  const servers = new Set(set.split(",").map(part => part.trim().split(":")[0])).size;
+  return `${plural(transactions(set), "transaction")} of ${plural(servers, "server")}`;
+}
+
+/** A message without the ends of the long GTID sets in it. */
+const brief = text => text.split(" ").map(word => word.length > LONGEST_WORD ? `${word.slice(0, LONGEST_WORD)}…` : word).join(" ");
+
 /** How far something is behind. Events only tell the second in which they were written, so a difference of one means nothing. */
 const lag = ({ lag_seconds: seconds }) => seconds == null ? null : Math.max(0, seconds - 1);
 
@@ -155,9 +171,9 @@ const host = address => address.replace(/:\d+$/, "");
 /** The same after a replica has connected again. */
 const readerKey = reader => `reader ${reader.user} ${reader.server_uuid || `${reader.server_id} ${host(reader.address)}`}`;
 
-/** How many entries of the log a member lacks. */
+/** How many entries of the log a member lacks; null if that is not known. */
 function behind(member, members) {
-  return member.match_index == null ? null : Math.max(...members.map(other => other.match_index || 0)) - member.match_index;
+  return !member.reachable || member.match_index == null ? null : Math.max(...members.map(other => other.match_index || 0)) - member.match_index;
 }
 
 let before = null;
@@ -181,7 +197,7 @@ async function poll() {
   if (status.replicas.length) note("slowest", Math.max(...status.replicas.map(lag)));
   for (const member of status.members) note(`member ${member.name}`, behind(member, status.members));
   for (const reader of status.replicas) note(readerKey(reader), lag(reader));
-  for (const consumer of consumers) note(`consumer ${consumer.name}`, consumer.behind_bytes);
+  for (const consumer of consumers) note(`consumer ${consumer.name}`, consumer.lag_transactions ?? null);
   forgetOldSamples();
 }
 
@@ -191,7 +207,7 @@ async function poll() {
 const LATE = 1, SILENT = 1.5;
 /** Seconds after which a write to the disk and a reader are marked as slow, and a reader needs attention. */
 const SLOW_WRITE = 0.5, LAGGING = 1, FAR_BEHIND = 5;
-const MOST_READERS = 50;
+const MOST_READERS = 50, MOST_REFUSED = 20, MOST_ALERTS = 20;
 
 /** What a member is doing, and how bad that is. */
 function condition(member) {
@@ -236,8 +252,9 @@ function findings({ alerts, members, upstream, replicas }) {
 }
 
 function alertList(found) {
-  const items = found.map(({ message, hint, code, level }) => h("li", { class: `${level}-mark` },
-    h("p", {}, message, code ? [" ", h("code", { class: "soft" }, code)] : null), hint ? h("p", { class: "soft" }, hint) : null));
+  const items = found.slice(0, MOST_ALERTS).map(({ message, hint, code, level }) => h("li", { class: `${level}-mark` },
+    h("p", {}, brief(message), code ? [" ", h("code", { class: "soft" }, code)] : null), hint ? h("p", { class: "soft" }, brief(hint)) : null));
+  if (found.length > items.length) items.push(h("li", { class: "soft" }, `… and ${count(found.length - items.length)} more`));
   return items.length ? h("ul", { class: "alerts", "aria-label": "What needs attention" }, items) : null;
 }
 
@@ -260,7 +277,7 @@ function figures({ upstream, replicas, executed_gtid_set: executed, leader, node
     figure(step === "commit" ? "A commit takes" : "A write to the disk takes", duration == null ? "–" : time(duration), "",
       step === "commit" ? "until a majority has stored it" : `at ${node}`, chart(step, "Duration", time, 0.01)),
     figure("Not sent yet", slowest == null ? "–" : time(slowest), slowest >= LAGGING ? "warn" : "",
-      replicas.length ? `to the slowest of ${count(replicas.length)} replicas` : "no replica is connected", chart("slowest", "Not sent yet", time, 5)));
+      replicas.length ? `to the slowest of ${plural(replicas.length, "replica")}` : "no replica is connected", chart("slowest", "Not sent yet", time, 5)));
 }
 
 /** A heading and a table, or the text `empty`. */
@@ -281,18 +298,20 @@ function memberSection({ members, node }) {
   const heads = [["Name", "name"], ["State"], ["Behind", "number"], ["Disk free", "number"], ["Over time", "chart spare"]];
   return section("members", "Members", heads, members.map(member => {
     const [level, text] = condition(member), missing = behind(member, members);
+    const version = member.version && (member.reachable ? member.version : `was ${member.version}`);
     return h("tr", {},
       h("th", { scope: "row" }, page(member), member.name === node ? h("small", {}, "this page") : null),
-      h("td", {}, h("span", { class: level }, text), h("small", {}, [member.peer, member.version].filter(part => part).join(", "))),
-      h("td", { class: "number" }, missing == null ? "–" : count(missing), missing ? h("small", {}, "entries") : null),
+      h("td", {}, h("span", { class: level }, text), h("small", {}, [member.peer, version].filter(part => part).join(", "))),
+      h("td", { class: "number" }, missing == null ? "–" : count(missing), missing ? h("small", {}, missing === 1 ? "entry" : "entries") : null),
       h("td", { class: "number" }, !member.reachable || member.disk_free_bytes == null ? "–" : bytes(member.disk_free_bytes)),
       h("td", { class: "chart spare" }, chart(`member ${member.name}`, "Entries that it lacks", count, 100)));
   }));
 }
 
 /** What a MySQL server is for, and how bad its state is. */
-function serverRole({ role, standing, read_only: isReadOnly }) {
+function serverRole({ role, standing, read_only: isReadOnly, reached_by: reachedBy }) {
   if (role === "gone") return ["bad", "no answer"];
+  if (role === "left" && !reachedBy.length) return ["bad", "no answer; was the primary"];
   if (role === "primary") return isReadOnly ? ["warn", "primary, read-only"] : ["", "primary"];
   const steps = { left: "was the primary", fenced: "gets no more writes", undoing: "undoes what only it has",
     undone: "about to replicate", held: "waits for a person" };
@@ -316,7 +335,7 @@ function serverSection({ alerts }) {
         h("th", { scope: "row" }, name, h("small", {}, address)), h("td", {}, h("span", { class: level }, role)),
         h("td", { class: "number" }, server.role === "primary" || seconds == null ? "–" : time(seconds),
           missing ? h("small", {}, `${count(missing)} trx`) : null)),
-      news.length ? note(news.map(problem => h("p", {}, sentence(problem))), "warn") : null];
+      news.length ? note(news.map(problem => h("p", {}, sentence(brief(problem)))), "warn") : null];
   });
   return section("servers", "MySQL servers", heads, [rows, waitsFor ? note(`Waiting for ${waitsFor}`, "soft") : null]);
 }
@@ -338,14 +357,15 @@ function readerSection({ replicas }) {
 }
 
 function consumerSection() {
-  const heads = [["User"], ["Has yet to read"], ["Over time", "chart"]];
+  const heads = [["User"], ["Not sent yet", "number"], ["Kept for it"], ["Over time", "chart"]];
   return section("consumers", "Consumers", heads, seen.consumers.map(consumer => {
-    const { name, state, connected, behind_bytes: rest, hold_bytes: held } = consumer;
+    const { name, state, connected, lag_transactions: unsent, behind_bytes: kept, hold_bytes: held } = consumer;
     return h("tr", {},
       h("th", { scope: "row" }, name, h("small", {}, connected ? "connected" : "not connected")),
+      h("td", { class: "number" }, unsent == null ? "–" : `${count(unsent)} trx`),
       h("td", {}, state === "purged" ? h("span", { class: "bad" }, "the log that it needs is purged")
-        : [bytes(rest), bar(rest, held, "Of what is kept for it"), h("small", {}, `of ${bytes(held)} that are kept for it`)]),
-      h("td", { class: "chart" }, chart(`consumer ${name}`, "Has yet to read", bytes, held)));
+        : [bytes(kept), bar(kept, held, "Of its limit"), h("small", {}, `of at most ${bytes(held)}`)]),
+      h("td", { class: "chart" }, chart(`consumer ${name}`, "Transactions not sent yet", count, 100)));
   }), "The log is not kept for any reader that is disconnected.");
 }
 
@@ -368,7 +388,7 @@ function logSection({ members, node, executed_gtid_set: executed, purged_gtid_se
       ["Is kept", limits.some(limit => limit) ? `at most ${limits.filter(limit => limit).join(" and ")}` : "without a limit"]);
   }
   rows.push(["Position", `entry ${count(index)}, term ${count(term)}`],
-    ["Executed", h("code", {}, executed || "nothing")], ["Purged", h("code", {}, purged || "nothing")]);
+    ["Executed", briefSet(executed)], ["Purged", briefSet(purged)]);
   const list = rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)));
   return h("section", {}, h("h2", {}, "Log"), h("dl", {}, list));
 }
@@ -376,10 +396,11 @@ function logSection({ members, node, executed_gtid_set: executed, purged_gtid_se
 function refusedSection({ refused }) {
   if (!refused?.length) return null;
   const heads = [["Reader"], ["Last time"], ["Reason", "text"]];
-  return section("refused", "Refused in the last hour", heads, refused.map(({ user, host, address, node, last, count, reason }) =>
+  const part = refused.length > MOST_REFUSED ? `: the latest ${MOST_REFUSED} of ${count(refused.length)}` : "";
+  return section("refused", `Refused in the last hour${part}`, heads, refused.slice(0, MOST_REFUSED).map(({ user, host, address, node, last, count, reason }) =>
     h("tr", {},
       h("th", { scope: "row" }, `${user || "unknown"}@${host || address}`, h("small", {}, `at ${node}`)),
-      h("td", {}, `${age(last)} ago`, h("small", {}, plural(count, "time"))), h("td", {}, reason))));
+      h("td", {}, `${age(last)} ago`, h("small", {}, plural(count, "time"))), h("td", {}, brief(reason)))));
 }
 
 // Draws the page after each answer, and while there is none.
@@ -435,7 +456,8 @@ function render() {
   const answering = members.filter(member => condition(member)[0] !== "bad").length;
   mark(level, `${found.length ? `(${found.length}) ` : ""}Kingbus · ${node}`);
   say("node", `${node}, ${version}`);
-  say("headline", found.length ? `${plural(found.length, "thing needs", "things need")} attention` : "All is well");
+  const attention = found.length ? `${plural(found.length, "thing needs", "things need")} attention` : "All is well";
+  say("headline", found.find(({ code }) => code === "no_leader")?.message ?? attention);
   const reach = `${answering} of ${plural(members.length, "member")} can be reached`;
   say("detail", `${leader ? `${leader} leads` : "No node leads"}; ${reach}`);
   morph($("content"), h("div", { id: "content" }, alertList(found), figures(status), h("div", { class: "columns" },

@@ -1,3 +1,4 @@
+import Common
 import FoundationEssentials
 import Logging
 import Synchronization
@@ -52,7 +53,8 @@ package struct LineLogHandler: LogHandler {
 
     /// Writes a message that concerns the whole process, such as the reason for its end. It needs no logger.
     package static func report(_ message: String, at level: Logger.Level = .critical) {
-        StandardError.write(format == .json ? line(level, message, [:], as: .json) : "kingbus-node: \(message)")
+        let text = "kingbus-node: \(level == .warning ? "warning: " : "")\(message)"
+        StandardError.write(format == .json ? line(level, message, [:], as: .json) : text)
     }
 
     private struct JSONLine: Encodable {
@@ -67,10 +69,19 @@ package struct LineLogHandler: LogHandler {
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
             let line = JSONLine(time: time(), level: "\(level)", message: message, metadata: details)
-            if let bytes = try? encoder.encode(line) { return String(decoding: bytes, as: UTF8.self) }
+            if let bytes = try? encoder.encode(line) { return escapingControls(inJSON: String(decoding: bytes, as: UTF8.self)) }
         }
         let words = details.sorted { $0.key < $1.key }.map { "\($0.key)=\(quoted($0.value))" }
         return (["\(time()) \(level) \(onOneLine(message))"] + words).joined(separator: " ")
+    }
+
+    /// JSON needs no escapes for the controls beyond ASCII, but people read these lines in terminals, too.
+    private static func escapingControls(inJSON text: String) -> String {
+        guard text.unicodeScalars.contains(where: isControl) else { return text }
+        return text.unicodeScalars.reduce(into: "") { line, scalar in
+            // All of them have at most four digits.
+            line += isControl(scalar) ? "\\u" + ("000" + String(scalar.value, radix: 16)).suffix(4) : String(scalar)
+        }
     }
 
     /// UTC, RFC 3339, with milliseconds.
@@ -118,8 +129,8 @@ package struct LineLogHandler: LogHandler {
 
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
-        case .control, .lineSeparator, .paragraphSeparator: true
-        default: false
+        case .lineSeparator, .paragraphSeparator: true
+        default: Common.isControl(scalar: scalar.value)
         }
     }
 }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Glibc
+import ToolArguments
 
 /// `~/.config/kingbus/ctl.yaml`, which saves typing the same options with every command.
 ///

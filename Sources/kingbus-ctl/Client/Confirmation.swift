@@ -32,3 +32,9 @@ struct Confirmation: ParsableArguments {
         return true
     }
 }
+
+/// `--yes` for a command that removes something without asking, so that scripts can give it to all such commands.
+struct NoConfirmation: ParsableArguments {
+    @Flag(help: "Has no effect: this command does not ask for confirmation.")
+    var yes = false
+}

@@ -46,6 +46,16 @@ struct ClusterAccess: Hashable {
     var endpoints: [String]
     var tokenFile: String?
     var authority: String?
+    /// Whether the configuration file has a token that is not sent, because the file names other nodes.
+    var isTokenWithheld = false
+
+    /// The error with the reason why no token was sent, if that has caused it.
+    func explained(_ error: ClusterError) -> ClusterError {
+        guard isTokenWithheld, error.code == .notPermitted else { return error }
+        var error = error
+        error.hint = "the token of ctl.yaml is sent only to the addresses in that file; add this one there, or use --token-file"
+        return error
+    }
 }
 
 extension ClusterAccess {
@@ -65,6 +75,7 @@ extension ClusterAccess {
         let named = try file[.admin].map { (text) throws(ClusterError) in try AdminClient.endpoints(parsing: text) } ?? []
         let isForThese = named.isEmpty || endpoints.allSatisfy(named.contains)
         tokenFile = (token ?? (isForThese ? file[.tokenFile] : nil)).flatMap { $0.isEmpty ? nil : $0 }
+        isTokenWithheld = token == nil && !isForThese && file[.tokenFile] != nil
         self.authority = (authority ?? file[.authority]).flatMap { $0.isEmpty ? nil : $0 }
     }
 }

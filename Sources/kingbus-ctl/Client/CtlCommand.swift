@@ -26,7 +26,9 @@ extension CtlCommand {
             outcome = try await AdminClient.with(
                 access.endpoints, token: try access.tokenFile.map(SecretFile.read), authority: access.authority, tool: "kingbus-ctl",
                 logLevel: connection.logLevel
-            ) { client async throws(ClusterError) in try await run(client) }
+            ) { client async throws(ClusterError) in
+                do throws(ClusterError) { return try await run(client) } catch { throw access.explained(error) }
+            }
         } catch {
             error.report(as: connection.output)
             throw ExitCode(error.code.rawValue)

@@ -13,39 +13,25 @@ extension GTIDSet {
     }
 }
 
-extension ByteAmount: ExpressibleByArgument {
+// These functions throw errors for the parser of the command line. Unlike its own errors, they show what a value looks like.
+
+extension ByteAmount {
     /// Reads `64MiB`, `10GiB`, `4096`.
-    public init?(argument: String) {
-        guard let count = QuantityText.bytes(argument) else { return nil }
+    init(typed text: String) throws {
+        guard let count = QuantityText.bytes(text) else { throw ValidationError("write a size like 64MiB, 500GiB or 500GB") }
         self.init(count: count)
     }
 }
 
-extension AgeAmount: ExpressibleByArgument {
+extension AgeAmount {
     /// Reads `90s`, `12h`, `7d`.
-    public init?(argument: String) {
-        guard let seconds = QuantityText.seconds(argument) else { return nil }
-        self.init(seconds: seconds)
-    }
-
-    /// Reads the same, for an option whose error shows what a time looks like.
-    ///
-    /// - Throws: an error for the parser of the command line.
     init(typed text: String) throws {
-        guard let age = AgeAmount(argument: text) else { throw ValidationError("write a time like 90s, 12h or 1d") }
-        self = age
+        guard let seconds = QuantityText.seconds(text) else { throw ValidationError("write a time like 90s, 12h or 1d") }
+        self.init(seconds: seconds)
     }
 }
 
-extension Limit: ExpressibleByArgument where Amount: ExpressibleByArgument {
+extension Limit {
     /// Reads `none`, or an amount.
-    public init?(argument: String) {
-        if argument == "none" {
-            self = .unlimited
-        } else if let amount = Amount(argument: argument) {
-            self = .at(amount)
-        } else {
-            return nil
-        }
-    }
+    init(typed text: String, amount: (String) throws -> Amount) rethrows { self = text == "none" ? .unlimited : .at(try amount(text)) }
 }

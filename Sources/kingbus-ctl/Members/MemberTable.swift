@@ -7,6 +7,12 @@ extension MembersAnswer {
 extension MemberStatus {
     /// The member if it can be reached. Otherwise, its last reports say nothing about what it does now.
     var present: MemberStatus? { reachable ? self : nil }
+
+    /// The role for people. Of a member that cannot be reached, it is only known whether it is a learner.
+    var shownRole: String { reachable || role == .learner ? "\(role)" : Wording.absent }
+
+    /// The release for people. A member that cannot be reached may come back with another one.
+    var shownVersion: String { version.map { reachable ? $0 : "was \($0)" } ?? Wording.absent }
 }
 
 /// The releases that the members run, and the feature level of the log, as one line.
@@ -29,9 +35,9 @@ enum MemberTable {
         var table = Table(["MEMBER", "ROLE", "REACHABLE", "MATCH", "APPLIED", "PEER", "MYSQL", "ADMIN", "FREE", "VERSION"])
         for member in members {
             table.add([
-                member.name, "\(member.role)", member.reachable ? "yes" : "no", number(member.matchIndex),
+                member.name, member.shownRole, member.reachable ? "yes" : "no", number(member.present?.matchIndex),
                 number(member.present?.appliedIndex), member.peer, member.mysql ?? Wording.absent, member.admin ?? Wording.absent,
-                member.present?.diskFreeBytes.map(Wording.bytes) ?? Wording.absent, member.version ?? Wording.absent,
+                member.present?.diskFreeBytes.map(Wording.bytes) ?? Wording.absent, member.shownVersion,
             ])
         }
         return table.text

@@ -42,7 +42,7 @@ enum ReplicaTable {
     }
 
     static func lag(of replica: ReplicaStatus) -> String {
-        [replica.lagTransactions.map { "\($0) transactions" }, replica.lagSeconds.map(Wording.seconds)].compactMap { $0 }
+        [replica.lagTransactions.map { Wording.transactions($0) }, replica.lagSeconds.map(Wording.seconds)].compactMap { $0 }
             .joined(separator: ", ")
     }
 }

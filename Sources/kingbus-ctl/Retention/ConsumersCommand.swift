@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 
 struct ConsumersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,7 +18,13 @@ struct ConsumersCommand: AsyncParsableCommand {
     )
 
     struct List: CtlCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows the consumers, and how much of the log each has yet to read.")
+        static let configuration = CommandConfiguration(
+            abstract: "Shows the consumers, what each lacks, and how much of the log is kept for it.",
+            discussion: """
+                UNSENT is known only while a consumer is connected. KEPT FOR IT is the size of the log from the first segment on that it \
+                needs. This always includes the newest segment, even if the consumer has read all of it.
+                """
+        )
 
         @OptionGroup var connection: ConnectionOptions
 
@@ -46,7 +53,9 @@ struct ConsumersCommand: AsyncParsableCommand {
         @Argument(help: "The user that the consumer logs in as.")
         var name: String
 
-        @Option(help: ArgumentHelp("The most that is kept for it, as 50GiB (default: 10GiB).", valueName: "bytes"))
+        @Option(
+            help: ArgumentHelp("The most that is kept for it, as 50GiB (default: 10GiB).", valueName: "bytes"),
+            transform: ByteAmount.init(typed:))
         var holdBytes: ByteAmount?
 
         @Flag(
@@ -57,10 +66,12 @@ struct ConsumersCommand: AsyncParsableCommand {
         var expandCompressed = false
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            if let warning = holdBytes?.warning(asLimit: "--hold-bytes") { warn(warning) }
             let addition = ConsumerAddition(name: name, holdBytes: holdBytes, expandCompressed: expandCompressed ? true : nil)
             let answer = try await client.post("/v1/consumers", addition)
             try print(answer) { () throws(ClusterError) in
-                let consumer = try answer.decoded(ConsumersAnswer.self).consumers.first { $0.name == name }
+                let consumer = try answer.decoded(ConsumersAnswer.self).consumers.first { $0.name == self.name }
+                let name = name.onOneLine
                 let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(name)\n"
                 return "up to \(consumer.map { Wording.bytes($0.holdBytes) } ?? Wording.absent) of the log are kept for \(name)\n"
                     + (consumer?.isUser == false ? advice : "")
@@ -95,11 +106,11 @@ struct ConsumersCommand: AsyncParsableCommand {
             }
             let last = try await client.get("/v1/segments").decoded([SegmentAnswer].self).last?.bytes ?? 0
             if confirmation.dryRun || consumer.behindBytes > last {
-                let change = "Removes the consumer \(name), which has yet to read \(Wording.bytes(consumer.behindBytes)) of the log"
+                let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of the log are kept"
                 guard try confirmation.allows(change, connection.output) else { return .success }
             }
             let answer = try await client.delete("/v1/consumers/\(AdminClient.encoded(pathPart: name))")
-            try print(answer) { "consumer \(name) removed\n" }
+            try print(answer) { "consumer \(name.onOneLine) removed\n" }
             return .success
         }
     }
@@ -108,12 +119,13 @@ struct ConsumersCommand: AsyncParsableCommand {
 extension ConsumersAnswer {
     var text: String {
         guard !consumers.isEmpty else { return "there are no consumers; add one with: kingbus-ctl consumers add NAME\n" }
-        var table = Table(["CONSUMER", "STATE", "CONNECTED", "BEHIND", "HOLDS UP TO"])
+        var table = Table(["CONSUMER", "STATE", "CONNECTED", "UNSENT", "KEPT FOR IT", "HOLDS UP TO", "EXPAND COMPRESSED"])
         for consumer in consumers {
             table.add([
                 consumer.name, consumer.state == .purged ? "purged: what it needs is gone" : "\(consumer.state)",
                 consumer.connected ? "yes" : consumer.isUser == false ? "no: there is no such user" : "no",
-                Wording.bytes(consumer.behindBytes), Wording.bytes(consumer.holdBytes),
+                Wording.transactions(consumer.lagTransactions), Wording.bytes(consumer.behindBytes), Wording.bytes(consumer.holdBytes),
+                consumer.expandCompressed ? "yes" : "no",
             ])
         }
         return table.text

@@ -23,10 +23,14 @@ struct PurgeCommand: CtlCommand {
     @Option(help: ArgumentHelp("Purge segments whose transactions are all in this set.", valueName: "gtid-set"))
     var to: String?
 
-    @Option(help: ArgumentHelp("Purge segments while the log is larger than this, as 100GiB.", valueName: "bytes"))
+    @Option(
+        help: ArgumentHelp("Purge segments while the log is larger than this, as 100GiB.", valueName: "bytes"),
+        transform: ByteAmount.init(typed:))
     var keepBytes: ByteAmount?
 
-    @Option(help: ArgumentHelp("Purge segments whose last event arrived longer ago than this, as 12h or 7d.", valueName: "time"))
+    @Option(
+        help: ArgumentHelp("Purge segments whose last event arrived longer ago than this, as 12h or 7d.", valueName: "time"),
+        transform: AgeAmount.init(typed:))
     var keepAge: AgeAmount?
 
     func validate() throws {
@@ -79,7 +83,7 @@ extension PurgeHold {
         switch kind {
         case .reader: "a replica connected to \(name)"
         case .member: "the node \(name), which is behind"
-        default: "the \(kind) \(name)"
+        default: "the \(kind) \(name.onOneLine)"
         }
     }
 }

@@ -36,14 +36,19 @@ struct RetentionCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var confirmation: Confirmation
 
-        @Option(help: ArgumentHelp("Purge while the log is larger than this, as 200GiB; or none.", valueName: "bytes"))
+        @Option(
+            help: ArgumentHelp("Purge while the log is larger than this, as 200GiB; or none.", valueName: "bytes"),
+            transform: { try Limit(typed: $0, amount: ByteAmount.init(typed:)) })
         var retainBytes: Limit<ByteAmount>?
 
-        @Option(help: ArgumentHelp("Purge what arrived longer ago than this, as 12h or 14d; or none.", valueName: "time"))
+        @Option(
+            help: ArgumentHelp("Purge what arrived longer ago than this, as 12h or 14d; or none.", valueName: "time"),
+            transform: { try Limit(typed: $0, amount: AgeAmount.init(typed:)) })
         var retainAge: Limit<AgeAmount>?
 
         @Option(
-            help: ArgumentHelp("Begin a new log file after this size, as 256MiB. The log is purged in whole files.", valueName: "bytes"))
+            help: ArgumentHelp("Begin a new log file after this size, as 256MiB. The log is purged in whole files.", valueName: "bytes"),
+            transform: ByteAmount.init(typed:))
         var segmentSize: ByteAmount?
 
         func validate() throws {
@@ -53,6 +58,7 @@ struct RetentionCommand: AsyncParsableCommand {
         }
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            if let warning = retainBytes?.amount?.warning(asLimit: "--retain-bytes") { warn(warning) }
             let change = RetentionChange(retainBytes: retainBytes, retainAge: retainAge, segmentSize: segmentSize)
             var most: PurgeAnswer?
             for request in change.purges {

@@ -19,20 +19,21 @@ struct ServerTable {
 
     /// `left (undoing)`: a former primary, and how far it has come on its way back.
     private static func role(of server: ServerStatus) -> String {
-        server.role == .left && server.standing != .left ? "\(server.role) (\(server.standing))" : "\(server.role)"
+        guard server.role == .left else { return "\(server.role)" }
+        if server.shownRole == .gone { return "gone (was the primary)" }
+        return server.standing == .left ? "left" : "left (\(server.standing))"
     }
 
     static func lag(of server: ServerStatus) -> String { server.lagSeconds.map { "\($0) s" } ?? Wording.absent }
 
     private static func missing(at server: ServerStatus) -> String {
-        guard let set = server.missingGTIDSet.flatMap({ try? GTIDSet(parsing: $0) }) else { return Wording.absent }
-        return "\(set.count) transactions"
+        Wording.transactions(server.missingGTIDSet.flatMap { try? GTIDSet(parsing: $0) }?.count)
     }
 
     /// The problems of the servers, except those that an alert reports already.
     var problems: [String] {
         servers.flatMap { server in
-            server.problems.filter { !isKnown($0, at: server) }.map { "\(server.name): \($0)".onOneLine }
+            server.problems.filter { !isKnown($0, at: server) }.map { Wording.brief("\(server.name): \($0)") }
         }
     }
 
@@ -41,4 +42,9 @@ struct ServerTable {
         let words = problem.hasPrefix("it ") ? problem.dropFirst(3) : problem[...]
         return alerts.contains { $0.message.contains(server.name) && "\($0.message). \($0.hint)".contains(words) }
     }
+}
+
+extension ServerStatus {
+    /// The role for people. In the API, a former primary stays `left` even if no node reaches it.
+    var shownRole: Role { role == .left && reachedBy.isEmpty ? .gone : role }
 }

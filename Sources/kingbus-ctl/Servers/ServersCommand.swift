@@ -102,6 +102,7 @@ struct ServersCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: NoConfirmation
 
         @Argument(help: "The server.")
         var name: String
@@ -160,7 +161,7 @@ extension ServersAnswer {
         var table = Table(["SERVER", "ADDRESS", "ROLE", "PRIORITY", "VERSION", "LAG", "REACHED BY"])
         for server in servers {
             table.add([
-                server.name, server.address, "\(server.role)", "\(server.priority)", server.version ?? Wording.absent,
+                server.name, server.address, "\(server.shownRole)", "\(server.priority)", server.version ?? Wording.absent,
                 server.lagSeconds.map { "\($0) s" } ?? Wording.absent,
                 server.reachedBy.isEmpty ? Wording.absent : server.reachedBy.joined(separator: ","),
             ])

@@ -7,9 +7,12 @@ struct StatusCommand: RepeatedCommand {
         commandName: "status",
         abstract: "Shows the state of the cluster, as the first node that answers and has a leader sees it.",
         discussion: """
-            If the leader has just changed, this waits up to two seconds until the new one reads from the upstream.
+            If the leader or the primary has just changed, this waits up to two seconds until the change is complete.
 
-            With --output json, the registered MySQL servers are not included: see kingbus-ctl servers list.
+            Each alert ends with its code in brackets. The page alerts.md of the manual explains the codes.
+
+            Long lists and GTID sets are shortened. --output json has them in full, but not the registered MySQL servers: see \
+            kingbus-ctl servers list.
 
             EXAMPLES
               kingbus-ctl status
@@ -33,8 +36,9 @@ struct StatusCommand: RepeatedCommand {
             // Nodes of older releases report only in the body that they have no leader.
             let answer = try await client.get("/v1/status") { (try? $0.decoded(StatusAnswer.self).hasLeader) == true }
             let status = try answer.decoded(StatusAnswer.self)
-            guard status.isTakingOver, .now < deadline else {
-                let servers = connection.output == .table ? await servers(client, answer.endpoint, status) : []
+            let servers = connection.output == .table || status.mayLackSemiSync ? await servers(client, answer.endpoint, status) : []
+            let isChanging = status.isTakingOver || status.mayLackSemiSync && servers.contains { $0.role == .primary }
+            guard isChanging, .now < deadline else {
                 return CommandView(answer: answer, outcome: status.complaints.isEmpty ? .success : .degraded) {
                     StatusText(status: status, palette: Palette(isOn: Terminal.showsColour), servers: servers).text
                 }
@@ -64,21 +68,37 @@ extension StatusAnswer {
     /// The alert of a node that was removed from its cluster; nil for a member.
     var removal: AlertAnswer? { alerts.first { $0.has(.memberRemoved) } }
 
-    /// Everything that needs attention, worst first; empty if the cluster is healthy.
-    var complaints: [String] {
+    /// Whether an alert says why the upstream does not run.
+    var hasUpstreamFailure: Bool { upstream.state != .running && alerts.contains { $0.code.hasPrefix("upstream_") } }
+
+    /// Whether the leader may not have seen yet that commits at a registered primary wait for the cluster. If they did not, there would be an
+    /// alert.
+    var mayLackSemiSync: Bool { alerts.isEmpty && upstream.state == .running && !upstream.semiSync }
+
+    /// Everything that needs attention, worst first and each cause once; empty if the cluster is healthy. The code is empty if the node
+    /// has no alert for it.
+    var complaints: [AlertAnswer] {
         // A removed node does not know the state of the cluster.
-        if let removal { return [removal.message.withHint(removal.hint)] }
-        var complaints: [String] = []
-        if !hasLeader { complaints.append(alerts.first { $0.has(.noLeader) }?.message ?? "there is no leader") }
-        for member in members where !member.reachable { complaints.append("member \(member.name) is not reachable") }
-        if let host = upstream.host, !host.isEmpty, upstream.state != .running {
-            complaints.append("the upstream \(host) is \(upstream.state)" + (upstream.reason.map { ": \($0)" } ?? ""))
+        if let removal { return [removal] }
+        var first = alerts.filter { $0.has(.noLeader) }
+        if !hasLeader, first.isEmpty { first.append(AlertAnswer(code: .noLeader, message: "there is no leader", hint: "")) }
+        for member in members where !member.reachable {
+            let known = alerts.first { $0.has(.memberUnreachable) && $0.message.hasPrefix("member \(member.name) ") }
+            first.append(known ?? AlertAnswer(code: .memberUnreachable, message: "member \(member.name) is not reachable", hint: ""))
         }
-        // The lines above already report the causes of these alerts.
-        let known = ["no_leader", "member_unreachable"]
-        for alert in alerts where !known.contains(alert.code) {
-            complaints.append(alert.message.withHint(alert.hint))
+        if let host = upstream.host, !host.isEmpty, upstream.state != .running, !hasUpstreamFailure {
+            // During a change of the primary, Kingbus stops and starts the upstream itself.
+            let needsStart = upstream.state == .stopped && !alerts.contains { $0.has(.noPrimary) }
+            first.append(
+                AlertAnswer(
+                    code: "", message: "the upstream \(host) is \(upstream.state)" + (upstream.reason.map { ": \($0)" } ?? ""),
+                    hint: needsStart ? "Start it again with: kingbus-ctl upstream start" : ""))
         }
-        return complaints
+        return first + alerts.filter { !$0.has(.noLeader) && !$0.has(.memberUnreachable) }
     }
+}
+
+extension AlertAnswer {
+    /// The message for people, with the code under which the manual explains it.
+    var headline: String { Wording.brief(message) + (code.isEmpty ? "" : " [\(code.onOneLine)]") }
 }

@@ -9,6 +9,8 @@ struct StatusText {
 
     /// Problems of servers are broken into lines of this length.
     private static let columns = 80
+    /// The most replicas, refused readers, and alerts with one code that are shown.
+    static let (maxReplicas, maxRefused, maxAlertsPerCode) = (20, 5, 5)
 
     var text: String {
         var parts = [summary, MemberTable.text(status.members)]
@@ -17,8 +19,8 @@ struct StatusText {
             let problems = table.problems.flatMap { Wording.wrapped($0, columns: Self.columns) }
             parts.append((table.lines + problems).map { $0 + "\n" }.joined())
         }
-        if !status.replicas.isEmpty { parts.append(ReplicaTable.text(status.replicas)) }
-        if let refused = status.refused, !refused.isEmpty { parts.append(refused.map(Self.text).joined()) }
+        if !status.replicas.isEmpty { parts.append(replicas) }
+        if let refused = status.refused, !refused.isEmpty { parts.append(Self.text(refused)) }
         parts.append(health)
         return parts.joined(separator: "\n")
     }
@@ -29,27 +31,44 @@ struct StatusText {
         if let level = status.featureLevel { table.add(["version", Releases.text(status.members, featureLevel: level)]) }
         table.add(["leader", "\(status.leader ?? "none"), term \(status.term)"])
         table.add(["log", "committed to \(status.commitIndex), applied to \(status.appliedIndex)"])
-        table.add(["executed", Wording.set(status.executedGTIDSet)])
-        table.add(["purged", Wording.set(status.purgedGTIDSet)])
-        for (name, value) in Self.rows(status.upstream) { table.add([name, value]) }
+        table.add(["executed", Wording.briefSet(status.executedGTIDSet)])
+        table.add(["purged", Wording.briefSet(status.purgedGTIDSet)])
+        for (name, value) in Self.upstreamRows(status) { table.add([name, value]) }
         return table.text
     }
 
     /// The upstream and its lag, with a name for each row.
-    static func rows(_ upstream: UpstreamStatusAnswer) -> [(String, String)] {
+    static func upstreamRows(_ status: StatusAnswer) -> [(String, String)] {
+        let upstream = status.upstream
         guard let host = upstream.host, !host.isEmpty else {
             if let reason = upstream.reason { return [("upstream", "\(upstream.state): \(reason)")] }
             return [("upstream", "none; set one with: kingbus-ctl upstream set mysql://user@host:3306")]
         }
         var words = ["\(upstream.state), \(host):\(upstream.port.map(String.init) ?? Wording.absent)"]
-        words.append(upstream.semiSync ? "semi-sync" : "no semi-sync")
+        // Without a connection, the node does not know whether commits wait for it.
+        if upstream.state == .running { words.append(upstream.semiSync ? "semi-sync" : "no semi-sync") }
         if let bytes = upstream.lagBytes { words.append("behind by \(Wording.bytes(bytes))") }
         if let seconds = upstream.lagSeconds { words.append(Wording.seconds(seconds)) }
         var rows = [("upstream", words.joined(separator: ", "))]
-        if let reason = upstream.reason { rows.append(("", reason)) }
-        if !upstream.missingGTIDSet.isEmpty { rows.append(("missing there", upstream.missingGTIDSet)) }
-        if !upstream.errantGTIDSet.isEmpty { rows.append(("only here", upstream.errantGTIDSet)) }
+        if let reason = upstream.reason, !status.hasUpstreamFailure { rows.append(("", Wording.brief(reason))) }
+        if !upstream.missingGTIDSet.isEmpty { rows.append(("missing there", Wording.briefSet(upstream.missingGTIDSet))) }
+        if !upstream.errantGTIDSet.isEmpty { rows.append(("only here", Wording.briefSet(upstream.errantGTIDSet))) }
         return rows
+    }
+
+    /// All replicas, or those with the most lag if there are many.
+    private var replicas: String {
+        let all = status.replicas
+        guard all.count > Self.maxReplicas else { return ReplicaTable.text(all) }
+        let slowest = all.sorted { $0.lagTransactions ?? .max > $1.lagTransactions ?? .max }.prefix(Self.maxReplicas)
+        return ReplicaTable.text(Array(slowest))
+            + "… and \(all.count - slowest.count) more, none of them further behind; kingbus-ctl replicas lists all\n"
+    }
+
+    /// - Parameter refused: the newest first.
+    private static func text(_ refused: [RefusedReader]) -> String {
+        let rest = refused.count - maxRefused
+        return refused.prefix(maxRefused).map { text($0) }.joined() + (rest > 0 ? "… and \(rest) more; --output json lists all\n" : "")
     }
 
     /// Which reader was refused and when, and the reason in a line of its own.
@@ -61,12 +80,24 @@ struct StatusText {
         let times = reader.count == 1 ? "at \(reader.last)" : "\(reader.count) times from \(reader.first) to \(reader.last)"
         // Anyone can try to log in, under any name. So the text must not be able to control the terminal.
         let refusal = "refused by \(reader.node): \(words.joined(separator: ", ")), \(times)".onOneLine
-        return "\(refusal)\n  error \(reader.code): \(reader.reason.onOneLine)\n"
+        return "\(refusal)\n  error \(reader.code): \(Wording.brief(reader.reason))\n"
     }
 
     private var health: String {
         let complaints = status.complaints
         if complaints.isEmpty { return palette.good("healthy") + "\n" }
-        return complaints.map { palette.bad("degraded") + ": \($0)\n" }.joined()
+        let totals = Dictionary(grouping: complaints, by: \.code).mapValues(\.count)
+        var counts: [String: Int] = [:]
+        var text = ""
+        for alert in complaints {
+            counts[alert.code, default: 0] += 1
+            let number = counts[alert.code, default: 0]
+            guard number <= Self.maxAlertsPerCode else { continue }
+            text += palette.bad("degraded") + ": \(alert.headline)\n" + (alert.hint.isEmpty ? "" : "  \(Wording.brief(alert.hint))\n")
+            if number == Self.maxAlertsPerCode, let total = totals[alert.code], total > number {
+                text += "… and \(total - number) more with this code; --output json lists all\n"
+            }
+        }
+        return text
     }
 }

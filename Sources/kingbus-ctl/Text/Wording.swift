@@ -1,3 +1,5 @@
+import Common
+
 /// Numbers and sets as text for people.
 enum Wording {
     /// `1.5 GiB`.
@@ -17,6 +19,29 @@ enum Wording {
 
     /// A GTID set; `(empty)` for the empty one.
     static func set(_ text: String) -> String { text.isEmpty ? "(empty)" : text }
+
+    /// The longest GTID set, or other word, in a view of the whole cluster, in bytes.
+    private static let maxWordBytes = 300
+
+    /// A GTID set, or its size if it is long.
+    static func briefSet(_ text: String) -> String {
+        guard text.utf8.count > maxWordBytes, let set = try? GTIDSet(parsing: text) else { return brief(Self.set(text)) }
+        let servers = count(UInt64(Set(set.entries.map(\.source)).count), "server", "servers")
+        return "\(transactions(set.count)) of \(servers); --output json has the set"
+    }
+
+    /// A message on one line, and without the ends of the long GTID sets in it.
+    static func brief(_ message: String) -> String {
+        message.onOneLine.split(separator: " ", omittingEmptySubsequences: false).map { word in
+            word.utf8.count > maxWordBytes ? "\(word.prefix(maxWordBytes))… (--output json has the rest)" : String(word)
+        }.joined(separator: " ")
+    }
+
+    /// `1 entry`, `2 entries`.
+    static func count(_ number: UInt64, _ one: String, _ many: String) -> String { "\(number) \(number == 1 ? one : many)" }
+
+    /// `2 transactions`; ``absent`` for nil.
+    static func transactions(_ number: UInt64?) -> String { number.map { count($0, "transaction", "transactions") } ?? absent }
 
     /// Whole seconds without a fraction.
     static func seconds(_ value: Double) -> String {

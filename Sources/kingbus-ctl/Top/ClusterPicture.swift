@@ -112,6 +112,8 @@ struct ClusterPicture {
             if let source = own[member.name] {
                 status.members[position].reachable = true
                 status.members[position].appliedIndex = source.status?.appliedIndex
+            } else if own.isEmpty {
+                status.members[position].reachable = false
             } else if let address = Self.address(of: member, scheme: endpoint), let source = sources[address], isSilent(source, at: now) {
                 status.members[position].reachable = false
                 alerts.removeAll { $0.has(.memberUnreachable) && $0.message.hasPrefix("member \(member.name) ") }
@@ -126,7 +128,8 @@ struct ClusterPicture {
         }
         status.alerts = alerts
         // Each node knows its own replicas best.
-        var replicas = status.replicas.filter { own[$0.node] == nil }
+        let reachable = Set(status.members.filter(\.reachable).map(\.name))
+        var replicas = status.replicas.filter { own[$0.node] == nil && reachable.contains($0.node) }
         for (name, source) in own { replicas += source.status?.replicas.filter { $0.node == name } ?? [] }
         status.replicas = replicas.sorted { first, second in
             let (lag, other) = (first.lagTransactions ?? 0, second.lagTransactions ?? 0)
@@ -135,7 +138,8 @@ struct ClusterPicture {
         var rates: [String: Double] = [:]
         for replica in status.replicas { rates[TopView.key(replica)] = own[replica.node]?.replicas[replica.id]?.perSecond }
         return TopView(
-            status: status, servers: servers, consumers: consumers, transactionsPerSecond: main.transactions.perSecond, replicaRates: rates)
+            status: status, servers: servers, consumers: consumers, transactionsPerSecond: main.transactions.perSecond, replicaRates: rates,
+            silentSeconds: own.isEmpty ? (now - main.heardAt) / .seconds(1) : nil)
     }
 
     private static func alert(_ member: MemberStatus, _ address: String, _ failure: ClusterError?, isHeard: Bool) -> AlertAnswer {
@@ -159,11 +163,14 @@ struct TopView: Encodable {
     @Nullable var transactionsPerSecond: Double?
     /// Transactions that each replica receives in a second, by ``key(_:)``.
     var replicaRates: [String: Double]
+    /// If no node answers any more: the age of the answer that the rest comes from.
+    var silentSeconds: Double?
 
     enum CodingKeys: String, CodingKey {
         case status, servers, consumers
         case transactionsPerSecond = "transactions_per_second"
         case replicaRates = "replica_transactions_per_second"
+        case silentSeconds = "silent_seconds"
     }
 
     /// `n1/7`: the node, and the number of the connection.

@@ -1,5 +1,4 @@
 import ClusterAPI
-import Common
 
 /// The view of `top` as lines for people.
 struct TopText {
@@ -12,6 +11,8 @@ struct TopText {
     func lines(columns: Int = .max, rows: Int = .max, note: String = "") -> [String] {
         var summary = self.summary
         if !note.isEmpty { summary[0] += "   " + note }
+        // The rest of the last answer is out of date.
+        guard view.silentSeconds == nil else { return Self.fitted([summary, members], rows: rows) }
         return Self.fitted([summary, members, alerts(columns: columns), servers(columns: columns), consumers, replicas], rows: rows)
     }
 
@@ -19,9 +20,12 @@ struct TopText {
 
     private var summary: [String] {
         let status = view.status
+        if let seconds = view.silentSeconds {
+            return ["cluster \(status.clusterID ?? Wording.absent): \(palette.bad("no node has answered for \(Int(seconds)) s"))"]
+        }
         var table = Table(["leader", "\(status.leader ?? "none"), term \(status.term)"])
         table.add(["log", "committed to \(status.commitIndex), \(Wording.rate(view.transactionsPerSecond))"])
-        for (name, value) in StatusText.rows(status.upstream) { table.add([name, value]) }
+        for (name, value) in StatusText.upstreamRows(status) { table.add([name, value]) }
         let state = view.outcome == .success ? palette.good("healthy") : palette.bad("degraded")
         return ["cluster \(status.clusterID ?? Wording.absent): \(state)"] + table.lines
     }
@@ -32,10 +36,10 @@ struct TopText {
         let states = status.members.map(Self.state)
         for (member, state) in zip(status.members, states) {
             let applied = member.present?.appliedIndex
-            let behind = applied.map { "\(status.commitIndex - min($0, status.commitIndex)) entries" }
+            let behind = applied.map { Wording.count(status.commitIndex - min($0, status.commitIndex), "entry", "entries") }
             table.add([
-                member.name, "\(member.role)", state.text, applied.map { "\($0)" } ?? Wording.absent, behind ?? Wording.absent,
-                member.present?.diskFreeBytes.map(Wording.bytes) ?? Wording.absent, member.version ?? Wording.absent,
+                member.name, member.shownRole, state.text, applied.map { "\($0)" } ?? Wording.absent, behind ?? Wording.absent,
+                member.present?.diskFreeBytes.map(Wording.bytes) ?? Wording.absent, member.shownVersion,
             ])
         }
         return zip(table.lines, [true] + states.map(\.isGood)).map { $1 ? $0 : palette.bad($0) }
@@ -54,8 +58,8 @@ struct TopText {
     /// Each alert, and below it what to do.
     private func alerts(columns: Int) -> [String] {
         view.status.alerts.flatMap { alert in
-            let message = Wording.wrapped(alert.message.onOneLine, columns: columns).map(palette.bad)
-            return message + (alert.hint.isEmpty ? [] : Wording.wrapped(alert.hint.onOneLine, columns: columns, first: "  "))
+            let message = Wording.wrapped(alert.headline, columns: columns).map(palette.bad)
+            return message + (alert.hint.isEmpty ? [] : Wording.wrapped(Wording.brief(alert.hint), columns: columns, first: "  "))
         }
     }
 
@@ -67,10 +71,11 @@ struct TopText {
 
     private var consumers: [String] {
         guard !view.consumers.isEmpty else { return [] }
-        var table = Table(["CONSUMER", "STATE", "CONNECTED", "LAG", "RATE"])
+        var table = Table(["CONSUMER", "STATE", "CONNECTED", "UNSENT", "KEPT FOR IT", "RATE"])
         for consumer in view.consumers {
             table.add([
-                consumer.name, "\(consumer.state)", consumer.connected ? "yes" : "no", Wording.bytes(consumer.behindBytes),
+                consumer.name, "\(consumer.state)", consumer.connected ? "yes" : "no", Wording.transactions(consumer.lagTransactions),
+                Wording.bytes(consumer.behindBytes),
                 Wording.rate(view.rate(of: consumer)),
             ])
         }
@@ -109,5 +114,5 @@ struct TopText {
 
 extension TopView {
     /// Degraded if something needs attention, as for `status`.
-    var outcome: CtlOutcome { status.complaints.isEmpty ? .success : .degraded }
+    var outcome: CtlOutcome { status.complaints.isEmpty && silentSeconds == nil ? .success : .degraded }
 }

@@ -105,6 +105,7 @@ struct UsersCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: NoConfirmation
 
         @Argument(help: "The user.", completion: .custom(NameCompletion.users))
         var name: String

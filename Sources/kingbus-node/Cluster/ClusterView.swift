@@ -207,7 +207,9 @@ struct ClusterView: PrimaryWitnesses, Sendable {
             : "A majority of the \(voters.count) voters must run: start \(needed < missing.count ? "\(needed) of " : "")\(names). If their data is "
                 + "lost, kingbus-ctl recover --help shows how to continue without them."
         // A node keeps such a connection only to a primary whose commits wait for the cluster.
-        let effect = own.canPull == true ? ", so commits at the primary wait until a majority of the nodes runs" : ""
+        // Without it, the node may only not know yet that they do.
+        let primary = own.canPull == true ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
+        let effect = primary.map { ", so commits at \($0) wait until a majority of the nodes runs" } ?? ""
         return [AlertAnswer(code: .noLeader, message: "there is no leader" + effect, hint: hint)]
     }
 

@@ -23,10 +23,13 @@ struct CertificateDates: Hashable, Sendable {
             guard now < dates.end else {
                 throw NodeError("the certificate \(dates.file) of --\(dates.option) has expired on \(dates.endText)")
             }
-            guard now >= dates.begin else {
-                throw NodeError("the certificate \(dates.file) of --\(dates.option) is not valid before \(Self.text(dates.begin))")
-            }
+            if let earliness = dates.earliness(at: now) { throw NodeError(earliness) }
         }
+    }
+
+    /// Says that the certificate cannot be used yet; nil if its time has begun.
+    func earliness(at now: Int64) -> String? {
+        now < begin ? "the certificate \(file) of --\(option) is not valid before \(Self.text(begin))" : nil
     }
 
     /// Nil while the certificate can be used for a long time.

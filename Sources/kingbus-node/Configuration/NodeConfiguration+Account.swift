@@ -16,4 +16,32 @@ extension NodeConfiguration {
         logger.notice(
             "--replica-password-file is ignored: the user '\(name)' has another password; change it with kingbus-ctl users passwd \(name)")
     }
+
+    /// Logs that the upstream's password in the options has no effect, if the cluster has stored another one.
+    func logIgnoredUpstreamPassword(_ state: LogState, _ sealer: Sealer, _ logger: Logger) {
+        let stored = state.settings.upstream
+        guard let upstreamPassword, !stored.urls.isEmpty,
+            let current = stored.sealedPassword.isEmpty ? [] : try? sealer.open(stored.sealedPassword, label: Sealer.serverPasswordLabel),
+            SecretBytes(current) != upstreamPassword
+        else { return }
+        // Until the first event has arrived, each new leader stores its own options: see `Seeder`.
+        let isStoredByLeader = state.epoch == 0 && state.settings.failover.primary == nil && !upstreamURLs.isEmpty
+        guard !isStoredByLeader || state.membership.members.count > 1 else { return }
+        let command = state.settings.failover.primary == nil ? "upstream set URL" : "servers add NAME URL"
+        logger.notice(
+            """
+            the upstream's password in the options (--upstream-password-file) is ignored\(isStoredByLeader ? " unless this node leads" : ""): \
+            the cluster has stored another one; change it with kingbus-ctl \(command) --password-file FILE
+            """)
+    }
+
+    /// Logs that `--server-id` and `--server-uuid` have no effect, if the cluster was created with other values.
+    func logIgnoredIdentity(_ state: LogState, _ logger: Logger) {
+        if let serverID, serverID != state.serverID {
+            logger.notice("--server-id \(serverID) is ignored: the cluster was created with \(state.serverID)")
+        }
+        if let serverUUID, serverUUID != state.serverUUID {
+            logger.notice("--server-uuid \(serverUUID) is ignored: the cluster was created with \(state.serverUUID)")
+        }
+    }
 }

@@ -61,7 +61,8 @@ struct NodeConfiguration: Sendable {
     var adminReadToken: SecretBytes?
     var isInsecure: Bool
     var logLevel: Logger.Level
-    var logFormat: LogFormat
+    /// Likely mistakes in how the options were given. They are a part of ``warnings(at:)``.
+    var optionWarnings: [String]
 
     /// The more ticks there are, the less often two candidates draw the same election timeout.
     static let ticksPerHeartbeat = 4

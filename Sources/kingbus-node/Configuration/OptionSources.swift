@@ -1,6 +1,7 @@
 import Common
 import Foundation
 import NodeBase
+import ToolArguments
 import Yams
 
 /// Values of options that are not on the command line: from the environment, or else from the configuration file.
@@ -8,6 +9,7 @@ struct OptionSources {
     private let environment: [String: String]
     private let file: [String: [String]]
     private let path: String
+    private let known: Set<String>
     /// The only option that may have several values.
     private static let listOption = "upstream"
 
@@ -17,6 +19,7 @@ struct OptionSources {
     init(environment: [String: String], path: String?, known: Set<String>) throws {
         self.environment = environment
         self.path = path ?? ""
+        self.known = known
         guard let path else {
             file = [:]
             return
@@ -31,7 +34,7 @@ struct OptionSources {
         var values: [String: [String]] = [:]
         let node: Yams.Node?
         do { node = try Yams.compose(yaml: text) } catch {
-            throw NodeError("the configuration file \(path) is not YAML: \(error)", exitCode: 64)
+            throw NodeError("the configuration file \(path) is not YAML: \(Self.reason(error))", exitCode: 64)
         }
         guard let mapping = node?.mapping else {
             guard node == nil || node?.null != nil else {
@@ -44,7 +47,11 @@ struct OptionSources {
         }
         for (key, value) in mapping {
             guard let name = key.string, known.contains(name) else {
-                throw NodeError("\(key.string ?? "a key") in \(path) is not an option of kingbus-node", exitCode: 64)
+                // Other text may be a part of a URL with a password.
+                let name = key.string.flatMap { $0.wholeMatch(of: /[\w-]+/) == nil ? nil : $0 }
+                let question = name.map { Similarity.question(String($0.lowercased().trimmingPrefix("--")), among: known.sorted()) } ?? ""
+                let place = name ?? "the key in line \(key.mark?.line ?? 1)"
+                throw NodeError("\(place) in \(path) is not an option of kingbus-node\(question)", exitCode: 64)
             }
             if let items = value.sequence {
                 guard items.count < 2 || name == Self.listOption else {
@@ -63,10 +70,51 @@ struct OptionSources {
         file = values
     }
 
+    /// What is wrong and where. The library's own text has the whole line, which may contain a password.
+    private static func reason(_ error: any Error) -> String {
+        switch error as? YamlError {
+        case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _), .composer(_, let problem, let mark, _):
+            "line \(mark.line), column \(mark.column): \(problem)"
+        case .reader(let problem, _, _, _): problem
+        case .duplicatedKeysInMapping(let keys, _):
+            "\(keys.first { $0.wholeMatch(of: /[\w-]+/) != nil } ?? "a key") is given twice"
+        default: "it cannot be read"
+        }
+    }
+
+    // MARK: - The environment
+
+    private static let prefix = "KINGBUS_"
+    /// Variables that are not options. The node reads the first two, and `kingbus-ctl`, which may run in the same environment, the others.
+    private static let otherVariables = ["CONFIG", "UPSTREAM_PASSWORD", "ADMIN", "CA", "TOKEN_FILE", "REPLICA_PASSWORD"]
+
+    private static func variable(for option: String) -> String { option.uppercased().replacing("-", with: "_") }
+
+    /// A warning for each variable that begins like those of the options, and is not one of them. Values are left out: they may be secrets.
+    var warnings: [String] {
+        let names = known.sorted().map(Self.variable) + Self.otherVariables
+        return environment.sorted { $0.key < $1.key }.compactMap { variable, value in
+            guard variable.hasPrefix(Self.prefix), !value.isEmpty, !Self.describesService(variable, value) else { return nil }
+            let name = String(variable.dropFirst(Self.prefix.count))
+            // Tests make a node fail with such variables.
+            guard !names.contains(name), !name.hasPrefix("TEST_") else { return nil }
+            let question = Similarity.nearest(to: name, among: names).map { " (did you mean \(Self.prefix)\($0)?)" } ?? ""
+            return "the environment variable \(variable) is ignored: it is not an option of kingbus-node\(question)"
+        }
+    }
+
+    /// Whether Kubernetes has set the variable for a service whose name begins with `kingbus`: `KINGBUS_SERVICE_HOST`,
+    /// `KINGBUS_ADMIN_SERVICE_PORT_HTTPS`, `KINGBUS_PORT=tcp://10.0.0.1:3307`, `KINGBUS_PORT_3307_TCP_ADDR`.
+    static func describesService(_ variable: String, _ value: String) -> Bool {
+        variable.contains(/_SERVICE_(HOST$|PORT$|PORT_)|_PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?$/)
+            || variable.hasSuffix("_PORT") && value.contains(/^(tcp|udp|sctp):\/\//)
+    }
+
+    // MARK: - Values
+
     /// The option's values from the environment (KINGBUS_DATA_DIR for `--data-dir`), or else from the file.
     func values(_ name: String) -> [String] {
-        let variable = "KINGBUS_" + name.uppercased().replacing("-", with: "_")
-        if let value = environment[variable], !value.isEmpty {
+        if let value = environment[Self.prefix + Self.variable(for: name)], !value.isEmpty {
             return name == Self.listOption ? value.split(separator: ",").map(String.init) : [value]
         }
         return file[name] ?? []

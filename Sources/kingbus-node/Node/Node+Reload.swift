@@ -34,6 +34,7 @@ extension Node {
                 logger.warning("the secret file \(next.secretFile) cannot be read again; this process keeps its secrets in memory")
             }
             LineLogHandler.setLevel(next.logLevel)
+            next.logWarnings(logger)
             logger.notice("certificates, tokens, the secret file and the log level were reloaded")
         } catch {
             logger.error("SIGHUP changes nothing: \(error)")

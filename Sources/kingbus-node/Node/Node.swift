@@ -58,6 +58,7 @@ final class Node: AdminBackend, Sendable {
     static func run(_ configuration: NodeConfiguration, reread: @escaping @Sendable () throws -> NodeConfiguration) async throws {
         LineLogHandler.setLevel(configuration.logLevel)
         let logger = Logger(label: "kingbus", factory: { _ in LineLogHandler() })
+        configuration.logWarnings(logger)
         OpenFiles.raiseLimit()
         try LogOpening.checkIsFree(configuration)
         // Open the ports before the log. If one cannot be opened, nothing has been written yet, and clients can connect early.

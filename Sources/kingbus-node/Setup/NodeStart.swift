@@ -64,6 +64,8 @@ struct NodeStart {
             }
             configuration.logIgnoredRetention(state.settings, logger)
             configuration.logIgnoredUser(state.settings, sealer, logger)
+            configuration.logIgnoredUpstreamPassword(state, sealer, logger)
+            configuration.logIgnoredIdentity(state, logger)
             do {
                 try await peers.checkIn(with: state.membership.members.filter { memberID($0) != memberID(recovered.identity) })
             } catch let error as PeerError {

@@ -141,6 +141,9 @@ extension IntegrationTests {
             let executed = try await primary.executedGTIDSet()
             try await replica.waitToApply(executed)
             #expect(try await replica.tableChecksums("shop") == primary.tableChecksums("shop"))
+            try await eventually("the consumer to lack nothing") {
+                try await cluster.control("consumers", "list").contains(/yes +0 transactions .* yes\n/)
+            }
 
             let file = try #require(try await primary.query("SHOW BINARY LOGS").last?.first)
             let copies = try TemporaryFolder("expanded")

@@ -31,6 +31,22 @@ extension IntegrationTests {
             #expect(try await ping().status == .code(0))
         }
 
+        @Test("a node starts in spite of likely mistakes, and both the start and --check-config warn about them")
+        func mistakes() async throws {
+            let folder = try TemporaryFolder("mistakes")
+            let flags = ["--min-free", "5", "--log-format", "json"]
+            let check = try await Command.succeed(
+                try Repository.program("kingbus-node"), flags + ["--data-dir", folder.file("data"), "--check-config"])
+            #expect(check.text.hasPrefix("the node can start, but the configuration has "), "\(check.text)")
+            let node = try await NodeProcess.start(upstreamPort: nil, flags: flags)
+            for errors in [check.errors, node.errors] { #expect(errors.contains(#"{"level":"warning","message":"--min-free is only 5"#)) }
+
+            let address = node.adminURL.replacing("http:", with: "https:")
+            let status = try await Command.run(try Repository.program("kingbus-ctl"), ["status", "--admin", address])
+            #expect(status.status == .code(69) && status.errors.contains("write http:// instead"), "\(status.errors)")
+            #expect(try await node.stop() == .code(0))
+        }
+
         @Test("a new cluster can have an upstream that release 0.1.0 cannot read, and founding it causes no warning")
         func upstreamOfNewerReleases() async throws {
             let upstream = "mysql://repl@127.0.0.1:\(FreePort.next())?compression=zstd"

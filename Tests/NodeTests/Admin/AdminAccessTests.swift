@@ -1,5 +1,8 @@
 import Common
 import Hummingbird
+import HummingbirdTesting
+import Logging
+import Synchronization
 import Testing
 
 @testable import NodeAdmin
@@ -41,6 +44,34 @@ import Testing
         #expect(fixture.changed == ["stop"])
     }
 
+    @Test func `a change with a wrong token or the read token is logged, without the token`() async throws {
+        let lines = Mutex<[String]>([])
+        let logger = Logger(label: "test") { _ in LineKeeper(showsDetails: true) { line in lines.withLock { $0.append(line) } } }
+        let server = AdminServer(listen: HostPort(host: "127.0.0.1", port: 0), tokens: both, backend: AdminFixture(), logger: logger)
+        try await server.application().test(.router) { client in
+            for token in ["wrong-secret", "read-secret"] {
+                let headers: HTTPFields = [.authorization: "Bearer \(token)", .from: "ann"]
+                _ = try await client.execute(uri: "/v1/upstream/stop", method: .post, headers: headers)
+                _ = try await client.execute(uri: "/v1/status", method: .get, headers: headers)
+            }
+        }
+        let details = #" by=unknown request="POST /v1/upstream/stop" user=ann"#
+        #expect(
+            lines.withLock { $0 }.filter { $0.hasPrefix("change") } == [
+                "change refused: this is not the node's token" + details, "change refused: this token may only read" + details,
+            ])
+    }
+
+    @Test func `refused changes cannot flood the log, and those that were left out are counted`() {
+        let lines = Mutex<[String]>([])
+        let logger = Logger(label: "test") { _ in LineKeeper(showsDetails: true) { line in lines.withLock { $0.append(line) } } }
+        let (refused, origin, start) = (RefusedChanges(logger: logger), ChangeOrigin(request: "PUT /"), ContinuousClock.now)
+        for _ in 0..<100 { refused.note(origin, reason: "no", at: start) }
+        refused.note(origin, reason: "no", at: start + .seconds(60))
+        let logged = lines.withLock { $0 }
+        #expect(logged.count == RefusedChanges.maxLinesPerMinute + 1 && logged.last?.contains(" not_logged=90 ") == true)
+    }
+
     @Test func `if there is only a read token, no change is allowed`() async throws {
         let tokens = AdminTokens(read: AdminFixture.readToken)
         let fixture = AdminFixture()
@@ -66,8 +97,11 @@ import Testing
 
     @Test func `the host name is checked only on loopback and without a token`() {
         let loopback = HostPort(host: "127.0.0.1", port: 8707)
-        #expect(AccessMiddleware(tokens: Reloadable(AdminTokens()), listen: loopback).needsLoopbackHost)
-        #expect(!AccessMiddleware(tokens: Reloadable(both), listen: loopback).needsLoopbackHost)
-        #expect(!AccessMiddleware(tokens: Reloadable(AdminTokens()), listen: HostPort(host: "10.0.0.1", port: 8707)).needsLoopbackHost)
+        #expect(AccessMiddleware(tokens: Reloadable(AdminTokens()), listen: loopback, logger: AdminFixture.logger).needsLoopbackHost)
+        #expect(!AccessMiddleware(tokens: Reloadable(both), listen: loopback, logger: AdminFixture.logger).needsLoopbackHost)
+        #expect(
+            !AccessMiddleware(
+                tokens: Reloadable(AdminTokens()), listen: HostPort(host: "10.0.0.1", port: 8707), logger: AdminFixture.logger
+            ).needsLoopbackHost)
     }
 }

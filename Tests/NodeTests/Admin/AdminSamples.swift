@@ -29,10 +29,12 @@ enum AdminSamples {
 
     static let retention = RetentionAnswer(retainBytes: 4096, retainAge: nil)
 
-    static let consumers = ConsumersAnswer(consumers: [
-        ConsumerStatus(
+    static let consumers = {
+        var consumer = ConsumerStatus(
             name: "cdc", state: .held, connected: true, holdBytes: 77, neededIndex: 21, behindBytes: 4096, expandCompressed: false)
-    ])
+        consumer.lagTransactions = 3
+        return ConsumersAnswer(consumers: [consumer])
+    }()
 
     static let users = UsersAnswer(users: [
         UserStatus(name: "repl", oldPasswordUntil: "2026-01-31T10:20:30Z", replicas: 2),

@@ -105,6 +105,11 @@ import Testing
         #expect(line.wholeMatch(of: /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z warning a\\nb code=x hint="do it"/) != nil, "\(line)")
     }
 
+    @Test func `a character that changes the direction of text is escaped in both formats`() {
+        #expect(LineLogHandler.line(.info, "a\u{202e}b", ["user": "c\u{2066}"], as: .text).hasSuffix(#" a\u{202e}b user="c\u{2066}""#))
+        #expect(LineLogHandler.line(.info, "a\u{202e}b\u{9b}", [:], as: .json).contains(#""a\u202eb\u009b""#))
+    }
+
     @Test func `a JSON line is one object, and does not contain a secret`() throws {
         struct Line: Decodable, Equatable {
             var time, level, message: String

@@ -72,6 +72,8 @@ import Testing
         await first.close()
         await node.peers.close()
         #expect(file.read() == [id: PeerMemory(run: 1, ballot: 12, keptIndex: 90)])
+        let mode = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions].flatMap { Int("\($0)") }
+        #expect(mode == 0o640 || mode == 0o600)
 
         let later = try await PeerNode("n1", memoryFile: file)
         later.peers.setMembers([RepairFixture.member("n2", 2, "")])

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAPI
 import Common
 import Foundation
 import Logging
@@ -74,8 +75,9 @@ import Testing
         #expect(settings.users.map(\.name) == ["cdc"])
         #expect(code { try settings.removeUser("cdc") } == "last_user")
         #expect(code { try change(&settings, to: "two") } == "unknown_user")
-        for name in ["", "a\nb", String(repeating: "ü", count: 49)] {
+        for name in ["", "a\nb", "a\u{202e}b", "a\u{9b}b", String(repeating: "ü", count: 49)] {
             #expect(code { try settings.addUser(name, verifier("two"), sealer) } == "bad_request")
+            #expect(code { try settings.addConsumer(ConsumerAddition(name: name), neededIndex: 1) } == "bad_request")
         }
         #expect(settings.users.map(\.name) == ["cdc"])
     }

@@ -283,6 +283,29 @@ extension UpstreamTests {
         try await consensus.loop.submit { consensus.stop() }.get()
     }
 
+    @Test(.timeLimit(.minutes(5))) func `the server in use is asked at once after Kingbus has changed its settings`() async throws {
+        let fixture = try LogFixture()
+        var file = SourceFile("b.000001")
+        try fixture.append([file.format()])
+        try fixture.append(file.transaction(1))
+        // No regular check happens during the test.
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .hours(1))
+        var source = ScriptedSource()
+        source.serverUUID = Self.otherUUID
+        source.executed = "\(Self.uuid):1"
+        let port = try await SourcePort(source)
+        try await lead(upstream, fixture)
+        let (consensus, url) = (upstream.consensus, port.url)
+        try await consensus.loop.submit { try consensus.changeSettings({ $0.upstream.urls = [url] }, completion: { _ in }) }.get()
+        try await wait { isPulled(port, by: upstream) }
+        port.change { $0.executed = "\(Self.uuid):1-2" }
+        upstream.checkServerInUse()
+        try await wait { upstream.status.serverExecuted.count == 2 }
+        #expect(upstream.status.connections == 1)
+        try await stop(upstream, port)
+        try await consensus.loop.submit { consensus.stop() }.get()
+    }
+
     enum Change: CaseIterable {
         /// It was reset, and gives the numbers of its transactions to new ones.
         case reset

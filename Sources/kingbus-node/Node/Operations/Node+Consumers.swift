@@ -7,29 +7,25 @@ import NodeConsensus
 
 /// Named consumers: readers for which the log is kept while they are disconnected.
 extension Node {
-    /// The longest name of a MySQL user, in bytes.
-    private static let maxNameBytes = 96
-
     func consumersAnswer() -> ConsumersAnswer {
-        let places = clusterView().consumerPlaces
+        let view = clusterView()
+        let (places, readers) = (view.consumerPlaces, Dictionary(grouping: view.replicas, by: \.user))
         let parts = log.catalog.segments().map(LogPart.init)
         let settings = committed.snapshot.state.settings
         // Without users, a consumer can log in with any name.
         let users = Set(settings.users.map(\.name))
         return ConsumersAnswer(
             consumers: settings.consumers.map { consumer in
-                ConsumerStatus(
+                var status = ConsumerStatus(
                     consumer, connectedAt: places[consumer.name], in: parts, isUser: users.isEmpty || users.contains(consumer.name))
+                // It is as far as the slowest of its connections.
+                let lags = readers[consumer.name, default: []].map(\.lagTransactions)
+                status.lagTransactions = lags.contains(nil) ? nil : lags.compactMap(\.self).max()
+                return status
             })
     }
 
     func addConsumer(_ addition: ConsumerAddition) async throws(AdminError) -> ConsumersAnswer {
-        guard (1...Self.maxNameBytes).contains(addition.name.utf8.count) else {
-            throw .badRequest(
-                "a consumer's name has 1 to \(Self.maxNameBytes) bytes",
-                hint: "It is the user that the consumer logs in as at the MySQL port."
-            )
-        }
         let (places, now) = (clusterView().consumerPlaces, committed.snapshot.state.segment.firstIndex)
         try await proposer.change { try $0.addConsumer(addition, neededIndex: places[addition.name] ?? now) }
         return consumersAnswer()
@@ -48,13 +44,14 @@ extension ClusterSettings {
     /// Adds a consumer, or changes the settings of one that exists.
     ///
     /// - Parameter neededIndex: the first segment entry that a new consumer needs.
-    /// - Throws: 409 if there are ``maxConsumers`` already.
+    /// - Throws: 400 for a name that cannot be used, 409 if there are ``maxConsumers`` already.
     mutating func addConsumer(_ addition: ConsumerAddition, neededIndex: UInt64) throws(AdminError) {
         if let index = consumers.firstIndex(where: { $0.name == addition.name }) {
             if let bytes = addition.holdBytes { consumers[index].holdBytes = bytes.count }
             if let expands = addition.expandCompressed { consumers[index].expandCompressed = expands }
             return
         }
+        try Self.checkNew(name: addition.name, of: "consumer")
         guard consumers.count < Self.maxConsumers else {
             throw AdminError(
                 .conflict, code: "too_many_consumers",

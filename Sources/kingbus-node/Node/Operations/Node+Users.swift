@@ -59,17 +59,24 @@ extension ClusterSettings {
     /// The longest time for which an old password works.
     static let maxKeptSeconds: UInt64 = 366 * 86_400
 
+    /// Checks the name of a new user or consumer. Older releases have accepted more, so names that exist are not checked.
+    ///
+    /// - Throws: 400 if it is empty, too long, or could control a terminal.
+    static func checkNew(name: String, of kind: String) throws(AdminError) {
+        guard (1...maxNameBytes).contains(name.utf8.count), name.onOneLine == name else {
+            throw .badRequest("a \(kind)'s name must have 1 to \(maxNameBytes) bytes, and no control characters")
+        }
+    }
+
     /// - Throws: 409 if the user exists with another password.
     mutating func addUser(_ name: String, _ password: PasswordVerifier, _ sealer: Sealer) throws {
-        guard (1...Self.maxNameBytes).contains(name.utf8.count), !name.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) else {
-            throw AdminError.badRequest("a user's name must have 1 to \(Self.maxNameBytes) bytes, and no control characters")
-        }
         if let user = users.first(where: { $0.name == name }) {
             guard (try? sealer.openVerifier(user.sealedVerifier, of: name)) != password else { return }
             throw AdminError(
                 .conflict, code: "user_exists", message: "the user '\(name)' exists already, with another password",
                 hint: "Change its password with kingbus-ctl users passwd \(name).")
         }
+        try Self.checkNew(name: name, of: "user")
         guard users.count < Self.maxUsers else {
             throw AdminError(
                 .conflict, code: "too_many_users", message: "there are \(users.count) users already, and no more are possible",

@@ -1,14 +1,14 @@
 /// Finds the known word that a person probably meant.
-enum Similarity {
+package enum Similarity {
     private static let maxLength = 40
 
     /// ` (did you mean 'status'?)`; empty if no known word is similar.
-    static func question(_ word: String, among known: [String]) -> String {
+    package static func question(_ word: String, among known: [String]) -> String {
         nearest(to: word, among: known).map { " (did you mean '\($0)'?)" } ?? ""
     }
 
     /// A word that begins like this one, or differs in at most a third of its letters.
-    static func nearest(to word: String, among known: [String]) -> String? {
+    package static func nearest(to word: String, among known: [String]) -> String? {
         guard word.count > 1, word.count <= maxLength else { return nil }
         if let longer = known.first(where: { $0.hasPrefix(word) }) { return longer }
         let distances = known.map { (name: $0, distance: distance(Array(word), Array($0))) }

@@ -1,0 +1,89 @@
+import ClusterAPI
+import Common
+import Glibc
+import Logging
+import NodeBase
+
+/// Finds likely mistakes in a configuration with which the node can run. They are not refused, because a node that has started with its options
+/// must also start after an upgrade.
+extension NodeConfiguration {
+    /// A shorter token can be guessed.
+    private static let minTokenBytes = 16
+    /// In seconds. With a shorter `--retain-age`, a replica that restarts may find its events purged.
+    private static let minRetainAge: UInt64 = 60
+
+    /// Each mistake as a line: what is wrong, and what to do. This reads the files of the certificates.
+    ///
+    /// - Parameter now: seconds since 1970.
+    func warnings(at now: Int64) -> [String] {
+        optionWarnings + directoryWarnings + tokenWarnings + sizeWarnings + certificateWarnings(at: now)
+    }
+
+    func logWarnings(_ logger: Logger) {
+        for warning in warnings(at: Int64(UnixTime.now.seconds)) { logger.warning("\(warning)") }
+    }
+
+    private var directoryWarnings: [String] {
+        var warnings: [String] = []
+        if dataDirectory.hasPrefix("~") {
+            warnings.append("--data-dir \(dataDirectory) is in the current folder: ~ does not mean the home folder; write the whole path")
+        }
+        // The check may run as another user than the node.
+        let folder = access(dataDirectory, F_OK) == 0 ? dataDirectory : dataDirectoryParent
+        if access(folder, W_OK | X_OK) != 0, errno != ENOENT {
+            warnings.append("--data-dir: this user cannot write in \(folder); the node must run as a user who can")
+        }
+        return warnings
+    }
+
+    private var tokenWarnings: [String] {
+        var warnings: [String] = []
+        if let adminToken, adminToken == adminReadToken {
+            warnings.append(
+                "--admin-token-file and --admin-read-token-file have the same token, so it allows all changes; give the second another one")
+        }
+        for case (let option, let token?) in [("admin-token-file", adminToken), ("admin-read-token-file", adminReadToken)]
+        where token.withBytes(\.count) < Self.minTokenBytes {
+            warnings.append(
+                "the token of --\(option) has fewer than \(Self.minTokenBytes) characters, and can be guessed; make one with openssl rand -hex 32"
+            )
+        }
+        return warnings
+    }
+
+    private var sizeWarnings: [String] {
+        var warnings: [String] = []
+        // 0 switches the limit off.
+        if case .bytes(let count) = minimumFree, count > 0, count < ByteAmount.smallestLikely {
+            warnings.append("--min-free is only \(count) bytes, so the disk can fill up; add a unit, as in 5% or 10GiB")
+        }
+        if let warning = retainBytes.flatMap({ ByteAmount(count: $0).warning(asLimit: "--retain-bytes") }) { warnings.append(warning) }
+        if let retainAge, retainAge < Self.minRetainAge {
+            warnings.append("--retain-age is only \(retainAge) s, so almost nothing of the log is kept; write a time like 12h or 7d")
+        }
+        return warnings
+    }
+
+    private func certificateWarnings(at now: Int64) -> [String] {
+        var warnings = ((try? certificates()) ?? []).compactMap { $0.earliness(at: now) }
+        if let peerTLS, let reason = CertificateChain(file: peerTLS.certificate)?.reasonNotToTrust(asPeerOf: peerTLS.authority) {
+            warnings.append(
+                "nodes with the --peer-tls-ca \(peerTLS.authority) refuse the --peer-tls-cert \(peerTLS.certificate): \(reason); "
+                    + "use a certificate of this CA that is for servers and for clients")
+        }
+        guard let adminTLS, let chain = CertificateChain(file: adminTLS.certificate) else { return warnings }
+        let hosts = adminAdvertise.isLoopback ? [adminAdvertise.host, "localhost", "127.0.0.1"] : [adminAdvertise.host]
+        if adminAdvertise.isWildcard {
+            if !isAlone {
+                warnings.append(
+                    "the other nodes give \(adminAdvertise) to kingbus-ctl as this node's address; set --admin-advertise to a name in the certificate"
+                )
+            }
+        } else if !hosts.contains(where: chain.isFor) {
+            warnings.append(
+                "the --admin-tls-cert \(adminTLS.certificate) is not for \(adminAdvertise.host), so clients refuse it; "
+                    + "use this node's own certificate, or correct --admin-advertise")
+        }
+        return warnings
+    }
+}
