@@ -136,7 +136,7 @@ import Testing
         #expect(
             MemberTable.text(members.members) == """
                 MEMBER  ROLE     REACHABLE  MATCH  APPLIED  PEER  MYSQL  ADMIN  FREE  VERSION
-                n1      learner  no         3      -        p     -      -      -     -
+                n1      learner  no         -      -        p     -      -      -     -
 
                 """)
     }

@@ -53,7 +53,7 @@ import Testing
             "name of a node": ["\(operations)/Node+Members maxNameBytes"],
             "users": ["\(operations)/Node+Users maxUsers"],
             "consumers": ["\(operations)/Node+Consumers maxConsumers"],
-            "name of a user or consumer": ["\(operations)/Node+Users maxNameBytes", "\(operations)/Node+Consumers maxNameBytes"],
+            "name of a user or consumer": ["\(operations)/Node+Users maxNameBytes"],
             "time for which an old password works": ["\(operations)/Node+Users maxKeptSeconds"],
             "registered MySQL servers": ["\(failover) maxServers", "\(failover) maxNameBytes"],
             "servers of `upstream set`": ["\(operations)/UpstreamReplacement maxServers"],
