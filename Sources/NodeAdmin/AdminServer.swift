@@ -74,7 +74,7 @@ package struct AdminServer: Service {
         self.logger = logger
         self.onListening = onListening
         self.connections = connections
-        access = AccessMiddleware(tokens: self.tokens, listen: listen, connections: connections)
+        access = AccessMiddleware(tokens: self.tokens, listen: listen, connections: connections, logger: logger)
         operations = Reloadable(nil)
         if let backend { serve(backend) }
     }

@@ -83,6 +83,7 @@ extension Node {
             logger.warning("the secret file \(next.secretFile) cannot be read again; this process keeps its secrets in memory")
         }
         for warning in warnings { logger.warning("\(warning)") }
+        next.logWarnings(logger)
         return Loaded(configuration: next, files: FileWatch(using: states))
     }
 }

@@ -58,6 +58,7 @@ final class Node: AdminBackend, Sendable {
     static func run(_ configuration: NodeConfiguration, reread: @escaping @Sendable () throws -> NodeConfiguration) async throws {
         LineLogHandler.setLevel(configuration.logLevel)
         let logger = Logger(label: "kingbus", factory: { _ in LineLogHandler() })
+        configuration.logWarnings(logger)
         try LogOpening.checkIsFree(configuration)
         for warning in try configuration.checkSecretModes(corrects: true) { logger.warning("\(warning)") }
         // A file may be renewed while the node waits for its cluster.
