@@ -83,7 +83,7 @@ import Testing
                 "SELECT asynchronous_connection_failover_add_source('', '127.0.0.1', 3307, '', 60)",
                 "CHANGE REPLICATION SOURCE TO SOURCE_HOST='kb2', SOURCE_PORT=3307, SOURCE_USER='repl', SOURCE_PASSWORD='…', "
                     + "SOURCE_AUTO_POSITION=1, SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=3, SOURCE_CONNECTION_AUTO_FAILOVER=1, "
-                    + "GET_SOURCE_PUBLIC_KEY=1", "START REPLICA",
+                    + "SOURCE_SSL=1, GET_SOURCE_PUBLIC_KEY=1", "START REPLICA",
             ])
     }
 
@@ -160,7 +160,8 @@ import Testing
                     + "MASTER_CONNECT_RETRY=1", "START SLAVE",
             ])
         let warnings = Attachment(replica: old, status: try status()).warnings(host: HostPort(host: "db5", port: 3306))
-        #expect(warnings.count == 2 && warnings[0].contains("127.0.0.1:3307") && warnings[1].contains("8.0.23"))
+        #expect(warnings.count == 3 && warnings[0].contains("127.0.0.1:3307") && warnings[1].contains("8.0.23"))
+        #expect(warnings.last?.hasSuffix("CHANGE MASTER TO MASTER_SSL=1") == true)
     }
 
     @Test("a password is quoted in the statement that is run")
@@ -221,6 +222,38 @@ import Testing
         #expect(try !advisesReset(own) { $0.state = .stopped })
         #expect(try !advisesReset(own) { $0.lagSeconds = 60 })
         #expect(try !advisesReset(own) { $0.serverUUID = Self.own })
+        // The upstream may be a replica that is behind the primary, or behind this server.
+        #expect(try !advisesReset("\(Self.source):1-20,5e11fa47-71ca-11e1-9e33-c80aa9429562:1"))
+        status.executedGTIDSet += ",\(Self.own):1"
+        #expect(try !advisesReset("\(Self.source):1-20,\(Self.own):1-2"))
+    }
+
+    @Test("a reset keeps the primary's transactions that are on their way, and waits until replication is stopped")
+    func resetStatements() throws {
+        var status = try status()
+        (status.upstream.lagBytes, status.upstream.lagSeconds, status.upstream.serverUUID) = (0, 0, Self.source)
+        func hint(isApplying: String) throws -> String {
+            var replica = try replica(channel: ["Channel_Name": "", "Replica_SQL_Running": isApplying])
+            replica.facts.executed = try GTIDSet(parsing: "\(Self.source):1-24,\(Self.own):1")
+            let error = #expect(throws: ClusterError.self) { try Attachment(replica: replica, status: status).check() }
+            return error?.hint ?? ""
+        }
+        #expect(try hint(isApplying: "No").hasSuffix("SET GLOBAL gtid_purged = '\(Self.source):1-24'"))
+        let running = try hint(isApplying: "Yes")
+        #expect(running.contains("STOP REPLICA") && !running.contains("RESET"))
+    }
+
+    @Test(
+        "TLS is switched on, unless that would activate old options without need",
+        arguments: [
+            (["Source_SSL_Allowed": "No"], true), (["Source_SSL_Allowed": "Yes", "Source_SSL_CA_File": "ca.pem"], true),
+            (["Source_SSL_Allowed": "No", "Source_SSL_CA_File": "ca.pem"], false),
+            (["Source_SSL_Allowed": "No", "Source_SSL_CA_File": "ca.pem", "Last_IO_Errno": "3159"], true),
+        ])
+    func tls(channel: [String: String], isOn: Bool) throws {
+        let attachment = Attachment(replica: try replica(channel: channel), status: try status())
+        #expect(attachment.statements(user: "repl", password: nil).joined().contains("SOURCE_SSL=1") == isOn)
+        #expect(attachment.warnings(host: HostPort(host: "::1", port: 3306)).joined().contains("[::1]:3306 connects without TLS") == !isOn)
     }
 
     private func replica(channel: [String: String]) throws -> ReplicaServer {

@@ -28,11 +28,18 @@ package struct ReplicationChannel: Hashable, Sendable {
     package var filters: [String: String] = [:]
     /// `IGNORE_SERVER_IDS`; empty if there are none.
     package var ignoredServerIDs = ""
+    /// `SOURCE_SSL`.
+    package var usesTLS: Bool = false
+    /// Whether it has options for TLS, such as `SOURCE_SSL_CA`. They apply only with ``usesTLS``.
+    package var hasTLSOptions: Bool = false
 
     package init(name: String = "") { self.name = name }
 
     /// Why it does not apply, or else why it does not receive; empty if nothing is wrong.
     package var error: String { applierError.isEmpty ? receiverError : applierError }
+
+    /// Whether the source refuses its password, or its connection without TLS. Trying again does not help then.
+    package var isRefused: Bool { receiverErrorCode == .accessDenied || receiverErrorCode == .secureTransportRequired }
 
     /// The columns with replication filters. In lower case, they are the names of the options.
     static let filterColumns = [
@@ -60,6 +67,12 @@ package struct ReplicationChannel: Hashable, Sendable {
         usesGTIDs = text("Auto_Position") != "0"
         for column in Self.filterColumns where !text(column).isEmpty { filters[column.lowercased()] = text(column) }
         ignoredServerIDs = text("Replicate_Ignore_Server_Ids")
+        usesTLS = text("Source_SSL_Allowed", "Master_SSL_Allowed") == "Yes"
+        hasTLSOptions =
+            text("Source_SSL_Verify_Server_Cert", "Master_SSL_Verify_Server_Cert") == "Yes"
+            || ["SSL_CA_File", "SSL_CA_Path", "SSL_Cert", "SSL_Key", "SSL_Cipher", "SSL_Crl", "SSL_Crlpath"].contains {
+                !text("Source_\($0)", "Master_\($0)").isEmpty
+            }
     }
 }
 

@@ -106,7 +106,7 @@ package final class MySQLService: Sendable {
     }
 
     /// Call this if a replica has transactions that this node has not applied. The replica is served nevertheless, because the node may only lag. If
-    /// the cluster does not have the transactions either, they were written on the replica itself, and this function logs a warning.
+    /// the cluster does not have the transactions either, they may have been written on the replica itself, and this function logs a warning.
     func replicaIsAhead(_ held: GTIDSet, address: String) {
         whenCaughtUp { [committed, logger] isCaughtUp in
             guard isCaughtUp else { return }
@@ -115,7 +115,7 @@ package final class MySQLService: Sendable {
                 let errant = held.subtracting(committed.snapshot.state.executed)
                 guard !errant.isEmpty else { return }
                 logger.warning(
-                    "a replica holds transactions that the cluster does not have: they were written on the replica, or on a server that was lost",
+                    "a replica holds transactions that the cluster does not have: the cluster is behind the primary, or they were written on the replica or on a server that was lost",
                     metadata: ["address": "\(address)", "gtids": "\(errant.text(upTo: GTIDSet.maxLoggedBytes))"])
             }
         }

@@ -202,6 +202,11 @@ struct AttachCommand: CtlCommand {
             if state.receiverErrorCode == .accessDenied {
                 throw ClusterError(.notPermitted, "\(mysql.endpoint) is refused: \(state.receiverError)")
             }
+            if state.receiverErrorCode == .secureTransportRequired {
+                throw ClusterError(
+                    .notPermitted, "\(mysql.endpoint) is refused, because the nodes require TLS",
+                    hint: "run this command again, which then switches TLS on there")
+            }
             guard .now < deadline else {
                 throw ClusterError(
                     .timedOut,

@@ -16,7 +16,7 @@ struct Attachment {
 
     /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one without working settings for that.
     var getsOnlySettings: Bool {
-        let hasSettings = replica.facts.channel.map { $0.receiverErrorCode != .accessDenied || registered?.standing == .held } ?? false
+        let hasSettings = replica.facts.channel.map { !$0.isRefused || registered?.standing == .held } ?? false
         return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
     }
 
@@ -29,17 +29,21 @@ struct Attachment {
     /// them.
     func unknown() throws(ClusterError) -> (all: GTIDSet, isOwn: Bool) {
         let unknown = replica.facts.executed.subtracting(try executed)
-        return (unknown, unknown.entries.contains { "\($0.source)" == replica.facts.serverUUID })
+        return (unknown, !own(of: unknown).isEmpty)
     }
 
     /// Transactions that the replica committed itself and no longer has. It would ignore them when they come back.
     func lost() throws(ClusterError) -> GTIDSet {
-        let missing = try executed.subtracting(replica.facts.executed)
-        var lost = GTIDSet()
-        for entry in missing.entries where "\(entry.source)" == replica.facts.serverUUID {
-            for range in entry.ranges { lost.insert(source: entry.source, tag: entry.tag, range: range) }
+        own(of: try executed.subtracting(replica.facts.executed))
+    }
+
+    /// The transactions that the replica committed itself.
+    private func own(of gtids: GTIDSet) -> GTIDSet {
+        var own = GTIDSet()
+        for entry in gtids.entries where "\(entry.source)" == replica.facts.serverUUID {
+            for range in entry.ranges { own.insert(source: entry.source, tag: entry.tag, range: range) }
         }
-        return lost
+        return own
     }
 
     /// Checks that the cluster has all transactions that the replica lacks, and that the replica has no others. If it is the primary, its
@@ -92,18 +96,8 @@ struct Attachment {
                 .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
                 hint: "run the command again when kingbus-ctl status shows a leader")
         }
-        guard unknown.isEmpty || isMissingUpstream(unknown) else {
-            throw refuse(
-                "it has transactions that the cluster does not have: \(unknown)",
-                "the cluster may be behind, or may not read from the primary; see kingbus-ctl status, and run the command again")
-        }
         guard unknown.isEmpty else {
-            let reset = replica.facts.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
-            throw refuse(
-                "it has transactions that the cluster does not have: \(unknown)",
-                "copy the data again from another replica; if these transactions only made accounts, drop those that the primary has as well,"
-                    + " and remove the transactions from its history instead: \(reset); SET GLOBAL gtid_purged ="
-                    + " '\(replica.facts.executed.subtracting(unknown))'")
+            throw refuse("it has transactions that the cluster does not have: \(unknown)", try advice(for: unknown))
         }
         let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
         guard purged.isEmpty else {
@@ -122,15 +116,35 @@ struct Attachment {
         return other.map { "the replica at \($0.address)" }
     }
 
-    /// Whether it is certain that the upstream lacks transactions, too. Only then may a person be advised to remove them from the replica.
-    private func isMissingUpstream(_ gtids: GTIDSet) -> Bool {
-        let upstream = status.upstream
-        guard upstream.state == .running, upstream.lagBytes == 0, upstream.lagSeconds == 0, let source = upstream.serverUUID else {
-            return false
+    /// What a person can do about transactions of the replica that the cluster lacks.
+    private func advice(for unknown: GTIDSet) throws(ClusterError) -> String {
+        let own = own(of: unknown)
+        guard !own.isEmpty, try isOnlyReplica else {
+            return "the cluster may be behind, or may not read from the primary; see kingbus-ctl status, and run the command again;"
+                + " only if the primary lacks them as well, copy the data again from another replica"
         }
-        // If the upstream replicates from this server, the transactions are on their way.
-        return source != replica.facts.serverUUID && !replica.replicas.contains(source)
-            && !gtids.entries.contains { "\($0.source)" == source }
+        let advice =
+            "it committed \(own) itself; copy the data again from another replica; if these transactions only made accounts, drop those that"
+            + " the primary has as well, and remove the transactions from its history instead: "
+        // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
+        guard replica.facts.channel?.isApplying != true else {
+            let word = ReplicationWords(of: replica.facts.release).replica
+            return advice + "run STOP \(word) there, and then this command again, which prints the statements"
+        }
+        let reset = replica.facts.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
+        return advice + "\(reset); SET GLOBAL gtid_purged = '\(replica.facts.executed.subtracting(own))'"
+    }
+
+    /// Whether it is certain that the server is not a source of the cluster's transactions. Only then may a person be advised to remove those
+    /// that it committed itself. The transactions of other servers may always be on their way, if the upstream is a replica that is behind.
+    private var isOnlyReplica: Bool {
+        get throws(ClusterError) {
+            let upstream = status.upstream
+            guard upstream.state == .running, upstream.lagBytes == 0, upstream.lagSeconds == 0, let source = upstream.serverUUID,
+                source != replica.facts.serverUUID, !replica.replicas.contains(source)
+            else { return false }
+            return own(of: try executed).isEmpty
+        }
     }
 
     // MARK: - Statements
@@ -154,6 +168,20 @@ struct Attachment {
     /// With different weights, a replica leaves a working source in the middle of a transaction.
     private static let weight = 60
 
+    /// Why TLS is not switched on, as it could stop a replica that works without; nil if it is. Every node offers TLS, and some require it.
+    private var reasonAgainstTLS: String? {
+        let channel = replica.facts.channel ?? ReplicationChannel()
+        if channel.usesTLS || channel.receiverErrorCode == .secureTransportRequired { return nil }
+        if channel.hasTLSOptions { return "it has options for TLS that are switched off, and they may not fit the nodes" }
+        return replica.facts.release < ServerVersion(8, 0, 0) ? "some builds of its release have no TLS 1.2" : nil
+    }
+
+    /// The statement that switches TLS on.
+    private var tlsStatement: String {
+        ReplicationWords(of: replica.facts.release).hasSource
+            ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1" : "CHANGE MASTER TO MASTER_SSL=1"
+    }
+
     /// The statements that attach it, without semicolons.
     ///
     /// - Parameters:
@@ -168,6 +196,7 @@ struct Attachment {
             "\(source)_PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")", "\(source)_AUTO_POSITION=1", "\(source)_CONNECT_RETRY=1",
         ]
         if words.hasSource { options += ["SOURCE_RETRY_COUNT=3", "SOURCE_CONNECTION_AUTO_FAILOVER=1"] }
+        if reasonAgainstTLS == nil { options.append("\(source)_SSL=1") }
         if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
         let settings = (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
         let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(words.replica)"] : []
@@ -201,6 +230,10 @@ struct Attachment {
         }
         if !ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1 {
             warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
+        }
+        if let reason = reasonAgainstTLS {
+            warnings.append(
+                "\(host) connects without TLS, because \(reason); nodes with --mysql-require-tls need this there: \(tlsStatement)")
         }
         return warnings + replica.findings.map { "\(host): \($0.problem). \($0.meaning)" }
     }

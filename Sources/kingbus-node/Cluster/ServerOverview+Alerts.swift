@@ -294,9 +294,11 @@ extension ServerOverview {
             let hint =
                 !channel.applierError.isEmpty
                 ? Cure(needsCopy: true).hint(at: name) + " Or correct the cause there, and start its replication."
-                : !channel.isReceiving || !channel.isApplying
-                    ? Cure(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
-                    : channel.receiverErrorCode == .accessDenied ? Self.attach(server) : "If this stays, check that it reaches the nodes."
+                : channel.isRefused
+                    ? Self.attach(server)
+                    : !channel.isReceiving || !channel.isApplying
+                        ? Cure(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
+                        : "If this stays, check that it reaches the nodes."
             let what = channel.isApplying ? "receive" : "apply"
             return AlertAnswer(
                 code: .serverReplication,
@@ -325,7 +327,7 @@ extension ServerOverview {
         let hint =
             facts.channel?.applierError.isEmpty == false
             ? Cure(needsCopy: true).hint(at: server.name)
-            : facts.channel?.receiverErrorCode == .accessDenied
+            : facts.channel?.isRefused == true
                 ? Self.attach(server)
                 : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
         return AlertAnswer(
