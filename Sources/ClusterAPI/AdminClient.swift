@@ -24,7 +24,7 @@ package struct AdminClient: Sendable {
     /// Addresses of nodes, without a slash at the end. The client tries them in turn.
     package let endpoints: [String]
     private let token: String?
-    private let http: HTTPClient
+    private let http: HTTPClients
     private let tool: String
     private let option: String
     private let threshold: LogLevel
@@ -93,7 +93,6 @@ package struct AdminClient: Sendable {
         logLevel: LogLevel = .notice, _ body: (AdminClient) async throws(ClusterError) -> Result
     ) async throws(ClusterError) -> Result {
         var configuration = HTTPClient.Configuration(redirectConfiguration: .disallow)
-        configuration.timeout.connect = connectTimeout
         // Otherwise the library retries an address that refuses connections until the timeout.
         configuration.connectionPool.retryConnectionEstablishment = false
         if let authority {
@@ -102,13 +101,11 @@ package struct AdminClient: Sendable {
                 configuration.tlsConfiguration?.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority))
             } catch { throw ClusterError(.usage, "the certificates in \(authority) cannot be read: \(ConnectionReason.describe(error))") }
         }
-        let http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        let http = HTTPClients(configuration, connectTimeout: connectTimeout)
         let client = AdminClient(endpoints: endpoints, token: token, http: http, tool: tool, option: option, threshold: logLevel)
         let outcome: Swift.Result<Result, ClusterError>
         do throws(ClusterError) { outcome = .success(try await body(client)) } catch { outcome = .failure(error) }
-        // The caller does not wait for the shutdown, which lasts until the last attempt to connect has failed. It can only fail if the client is
-        // already shut down.
-        Task.detached { try? await http.shutdown() }
+        http.shutDown()
         return try outcome.get()
     }
 
@@ -271,7 +268,7 @@ package struct AdminClient: Sendable {
         let bytes: [UInt8]
         let hasLeader: Bool
         do {
-            let response = try await http.execute(request, timeout: time)
+            let response = try await http.client(for: endpoint, within: time).execute(request, timeout: time)
             status = response.status
             hasLeader = !response.headers.contains(name: Self.noLeaderHeader)
             bytes = Array(buffer: try await response.body.collect(upTo: Self.maxAnswerBytes))
@@ -279,6 +276,7 @@ package struct AdminClient: Sendable {
             throw ClusterError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
         } catch {
             let failure = ClusterError(.unreachable, "\(endpoint) (\(Self.reason(error, within: time)))")
+            http.forgetAddress(of: endpoint)
             // A request is cancelled if another node has answered.
             if !Task.isCancelled { known.addresses.withLock { $0.failed(endpoint, failure, after: ContinuousClock.now - start, at: .now) } }
             throw failure

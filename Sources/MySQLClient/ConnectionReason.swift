@@ -5,15 +5,14 @@ import NIOSSL
 
 /// Why a connection failed or a port cannot be opened, in words for the user. NIO's own descriptions name types, functions and files.
 public enum ConnectionReason {
-    private static let unknownHost = "the host's name is not known"
-
     /// - Returns: a phrase, without a full stop.
     public static func describe(_ error: any Error) -> String {
         switch error {
         case let error as NIOConnectionError:
             // If the host has several addresses, such as ::1 and 127.0.0.1, the last one is reported.
-            return error.connectionErrors.last.map { describe($0.error) } ?? unknownHost
-        case is SocketAddressError.UnknownHost: return unknownHost
+            return error.connectionErrors.last.map { describe($0.error) } ?? "\(LookupError.unknownName)"
+        case is SocketAddressError.UnknownHost: return "\(LookupError.unknownName)"
+        case let error as KnownAddressError: return "\(error.lookup), and at its last known address: \(describe(error.connection))"
         case let error as IOError: return String(cString: strerror(error.errnoCode)).lowercased()
         case ChannelError.connectTimeout(let time): return "no answer within \(Double(time.nanoseconds) / 1e9) s"
         case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed, ChannelError.eof: return "it is closed"

@@ -10,8 +10,10 @@ import NIOCore
 /// The connection closes when the last reference to it is released.
 public final class MySQLConnection {
     public struct Options: Sendable {
-        /// The time limit for the connection and the login together.
+        /// The time limit for connecting, which begins after the lookup of the host's name. The login has the same time again.
         public var connectTimeoutMilliseconds: UInt64 = 10_000
+        /// See ``Connector/lookupTimeout``.
+        package var lookupTimeout: TimeAmount = Connector.defaultLookupTimeout
         /// The time limit for the whole answer to a query.
         public var answerTimeoutMilliseconds: UInt64 = 60_000
         /// The most bytes that the answer to a query may have.
@@ -78,16 +80,15 @@ public final class MySQLConnection {
         configuration.countsFoundRows = options.countsFoundRows
         configuration.compression = url.compression
         handshake = ClientHandshake(configuration)
-        let deadline = MonotonicTime.inMilliseconds(options.connectTimeoutMilliseconds)
-        channel = try ServerChannel(to: url, timeoutMilliseconds: options.connectTimeoutMilliseconds)
+        channel = try ServerChannel(to: url, options: options)
         do {
-            while try !logIn(until: deadline) {
+            while try !logIn(until: .inMilliseconds(options.connectTimeoutMilliseconds)) {
                 channel.close()
                 configuration.compression = .zstd
                 handshake = ClientHandshake(configuration)
                 parser = PacketParser()
                 isEncrypted = false
-                channel = try ServerChannel(to: url, timeoutMilliseconds: options.connectTimeoutMilliseconds)
+                channel = try ServerChannel(to: url, options: options)
             }
         } catch {
             channel.close()

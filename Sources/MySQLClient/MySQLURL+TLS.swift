@@ -37,7 +37,7 @@ extension MySQLURL {
             }
         }
         // SNI is only for names. If the host is an address, the certificate is compared with the address itself.
-        let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
+        let isAddress = SocketAddress(literal: host) != nil
         let context: NIOSSLContext
         do { context = try NIOSSLContext(configuration: configuration) } catch {
             // The key itself was read above.

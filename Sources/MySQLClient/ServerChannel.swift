@@ -12,26 +12,31 @@ struct ServerChannel: Sendable {
     private let channel: any Channel
     private let inbox: Inbox
 
-    /// Connects, within `timeoutMilliseconds`.
-    init(to url: MySQLURL, timeoutMilliseconds: UInt64) throws(ClientError) {
-        endpoint = HostPort(host: url.host, port: url.port).description
+    /// Connects, within the time limits of `options`.
+    init(to url: MySQLURL, options: MySQLConnection.Options) throws(ClientError) {
+        let host = HostPort(host: url.host, port: url.port)
+        endpoint = host.description
         let inbox = Inbox()
         self.inbox = inbox
-        do {
-            channel = try ClientBootstrap(group: Self.group)
-                .connectTimeout(.milliseconds(Int64(timeoutMilliseconds)))
-                .channelOption(.socketOption(.so_keepalive), value: 1)
+        let connector = Connector(timeout: .milliseconds(Int64(options.connectTimeoutMilliseconds)), lookupTimeout: options.lookupTimeout) {
+            $0.channelOption(.socketOption(.so_keepalive), value: 1)
                 // A machine that was reset tells nobody. By default, the kernel would first ask it after two hours.
                 .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 30)
                 .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 30)
                 .channelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .channelOption(.recvAllocator, value: Self.allocator)
-                .channelInitializer { $0.pipeline.addHandler(inbox) }
-                .connect(host: url.host, port: Int(url.port)).wait()
+        }
+        do {
+            channel = try connector.connect(to: host, on: Self.group.next()) { channel -> any Channel in
+                try channel.pipeline.syncOperations.addHandler(inbox)
+                return channel
+            }.wait()
         } catch {
             throw ClientError(
                 .unreachable, at: endpoint, "no connection: \(ConnectionReason.describe(error))",
-                hint: "check the host and the port, and whether the server runs")
+                hint: error is LookupError
+                    ? "check the host's name, and the name servers of this machine"
+                    : "check the host and the port, and whether the server runs")
         }
     }
 

@@ -76,7 +76,7 @@ package struct AdminServer: Service {
     /// - Throws: `NodeError` if it cannot listen.
     package func run() async throws {
         do {
-            try await application().run()
+            try await application(on: NameResolver.shared.listenAddress(of: listen.host)).run()
         } catch is CancellationError {
             throw CancellationError()
         } catch {
@@ -84,7 +84,8 @@ package struct AdminServer: Service {
         }
     }
 
-    func application() throws -> some ApplicationProtocol {
+    /// - Parameter address: the address of the host in ``listen``, if that is a name.
+    func application(on address: String? = nil) throws -> some ApplicationProtocol {
         var tls = certificate.value
         tls?.sslContextCallback = { [certificate] _, promise in
             var current = NIOSSLContextConfigurationOverride()
@@ -105,7 +106,7 @@ package struct AdminServer: Service {
             responder: AdminResponder(operations: operations, phase: phase, access: access),
             server: try tls.map { try .tls(plain, tlsConfiguration: $0) } ?? plain,
             configuration: ApplicationConfiguration(
-                address: .hostname(listen.host, port: Int(listen.port)),
+                address: .hostname(address ?? listen.host, port: Int(listen.port)),
                 availableConnectionsDelegate: .maximum(AdminLimits.maxConnections, logger: quiet)),
             onServerRunning: { channel in
                 let port = channel.localAddress?.port.flatMap(UInt16.init(exactly:)) ?? listen.port
@@ -130,8 +131,9 @@ extension NodeError {
         case let error as IOError where error.errnoCode == EACCES:
             reason = "not permitted"
             hint = "choose a port above 1023 with --admin-listen"
-        case is SocketAddressError, is SocketAddressError.UnknownHost:
-            reason = "the host name has no address"
+        case is SocketAddressError, is SocketAddressError.UnknownHost, is LookupError:
+            reason =
+                "the host name has no address" + (error as? LookupError == .unknownName ? "" : " (\(ConnectionReason.describe(error)))")
             hint = "correct it in --admin-listen"
         case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError:
             reason = "TLS: the key does not belong to the certificate"

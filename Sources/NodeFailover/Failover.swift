@@ -146,7 +146,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// Nil if the password cannot be decrypted. The status of the secret reports that.
     private func target(_ server: RegisteredServer) -> ServerTarget? {
         guard let url = try? MySQLURL(parsing: server.url) else { return nil }
-        var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools)
+        var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools, serverUUID: server.serverUUID)
         guard !server.sealedPassword.isEmpty else { return target }
         guard let password = try? sealer.open(server.sealedPassword, label: Sealer.serverPasswordLabel) else { return nil }
         target.password = SecretBytes(password)

@@ -1,6 +1,7 @@
 import Common
 import Log
 import Logging
+import MySQLClient
 import NIOCore
 import NIOPosix
 import NIOSSL
@@ -80,23 +81,20 @@ extension Peers {
     }
 
     /// Opens a connection. The peer then does the rest.
-    func connect(_ peer: OutboundPeer, to address: HostPort) -> EventLoopFuture<any Channel> {
-        let tls = tls
-        return ClientBootstrap(group: loop)
-            .connectTimeout(Self.connectTimeout)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
-            .channelOption(.tcpOption(.userTimeout), value: Self.unacknowledgedMilliseconds)
-            .channelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 512 << 10))
-            .connect(host: address.host, port: Int(address.port))
-            // Do this here and not in an initializer. If a name has several addresses, there are several channels, and only one of them is
-            // connected.
-            .flatMapThrowing { channel in
-                let pipeline = channel.pipeline.syncOperations
-                if let tls { try pipeline.addHandler(NIOSSLClientHandler(context: tls.client, serverHostname: nil)) }
-                try pipeline.addHandler(peer)
-                return channel
-            }
+    func connect(
+        _ peer: OutboundPeer, to address: HostPort, lookupTimeout: TimeAmount = Connector.defaultLookupTimeout
+    ) -> EventLoopFuture<Void> {
+        let connector = Connector(timeout: Self.connectTimeout, lookupTimeout: lookupTimeout) {
+            $0.channelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .channelOption(.socketOption(.so_keepalive), value: 1)
+                .channelOption(.tcpOption(.userTimeout), value: Self.unacknowledgedMilliseconds)
+                .channelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 512 << 10))
+        }
+        return connector.connect(to: address, on: loop) { [tls] channel in
+            let pipeline = channel.pipeline.syncOperations
+            if let tls { try pipeline.addHandler(NIOSSLClientHandler(context: tls.client, serverHostname: nil)) }
+            try pipeline.addHandler(peer)
+        }
     }
 }
 

@@ -8,11 +8,16 @@ import NIOCore
 extension Peers {
     /// Asks the node at `address` for its identity.
     ///
-    /// - Parameter expecting: the node that must be there; nil for any.
+    /// - Parameters:
+    ///   - expecting: the node that must be there; nil for any.
+    ///   - lookupTimeout: see ``Connector/lookupTimeout``.
     /// - Throws: ``PeerError`` with the reason of a refusal, or if no node answers.
-    package func probe(_ address: HostPort, expecting: (name: String, incarnation: UInt64)?) async throws -> PeerHello {
+    package func probe(
+        _ address: HostPort, expecting: (name: String, incarnation: UInt64)?, lookupTimeout: TimeAmount = Connector.defaultLookupTimeout
+    ) async throws -> PeerHello {
         let timeout = Self.connectTimeout + OutboundPeer.handshakeTimeout
-        let hello = try await connectOnce(address, expecting: expecting, isProbe: true, timeout: timeout) { _ in true }
+        let hello = try await connectOnce(address, expecting: expecting, isProbe: true, timeout: timeout, lookupTimeout: lookupTimeout)
+            .get()
         // An empty node answers any other empty node.
         if let expecting, hello.name != expecting.name || hello.incarnation != expecting.incarnation {
             let (wanted, found) = (String(expecting.incarnation, radix: 16), String(hello.incarnation, radix: 16))
@@ -23,25 +28,28 @@ extension Peers {
         return hello
     }
 
-    /// Asks the other members, before this node votes, whether its data directory is an older copy. It does not wait longer than a second.
+    /// Asks the other members, before this node votes, whether its data directory is an older copy.
+    ///
+    /// It waits for slow lookups until the first member has answered or failed. The others then have one more second, so that a single
+    /// name without an answer does not delay the start.
     ///
     /// - Throws: ``PeerError`` with the code `olderCopy`.
     package func checkIn(with members: [Common.Member]) async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            for member in members {
-                guard let address = HostPort(parsing: member.peerAddress) else { continue }
-                group.addTask {
-                    do {
-                        _ = try await self.connectOnce(
-                            address, expecting: (member.name, member.incarnation), isProbe: true, timeout: Self.connectTimeout
-                        ) { _ in true }
-                    } catch let error as PeerError where error.code != .olderCopy {
-                        self.logger.debug("\(member.name) was not asked about this node's data directory: \(error)")
-                    }
+        let end = loop.makePromise(of: Void.self)
+        let visits = members.compactMap { member -> EventLoopFuture<PeerHello>? in
+            guard let address = HostPort(parsing: member.peerAddress) else { return nil }
+            return connectOnce(address, expecting: (member.name, member.incarnation), isProbe: true, timeout: Self.connectTimeout).always {
+                self.loop.scheduleTask(in: Self.connectTimeout) { end.succeed() }
+                switch $0 {
+                case .success: break
+                case .failure(let error as PeerError) where error.code != .olderCopy:
+                    self.logger.debug("\(member.name) was not asked about this node's data directory: \(error)")
+                case .failure(let error): end.fail(error)
                 }
             }
-            try await group.waitForAll()
         }
+        EventLoopFuture.andAllComplete(visits, on: loop).cascade(to: end)
+        try await end.futureResult.get()
     }
 
     /// Gives an empty node the first entry. Returns when the entry is durable there.
@@ -55,17 +63,17 @@ extension Peers {
             isSent.value = true
             peer.send(founding: entry)
             return false
-        }
+        }.get()
     }
 
     /// Connects to a node, and calls `onAccepted` for each answer that is not a refusal. If it returns true, the visit ends with the hello
-    /// in that answer.
+    /// in that answer. `timeout` begins when the connection is open.
     private func connectOnce(
         _ address: HostPort, expecting: (name: String, incarnation: UInt64)?, isProbe: Bool, timeout: TimeAmount,
-        onAccepted: @escaping @Sendable (OutboundPeer) -> Bool
-    ) async throws -> PeerHello {
+        lookupTimeout: TimeAmount = Connector.defaultLookupTimeout, onAccepted: @escaping @Sendable (OutboundPeer) -> Bool = { _ in true }
+    ) -> EventLoopFuture<PeerHello> {
         let expected = expecting.map { PeerIdentity(name: $0.name, incarnation: $0.incarnation) }
-        return try await loop.flatSubmit { () -> EventLoopFuture<PeerHello> in
+        return loop.flatSubmit { () -> EventLoopFuture<PeerHello> in
             let promise = self.loop.makePromise(of: PeerHello.self)
             guard !self.isClosed else {
                 promise.fail(PeerError(.unreachable, "this node stops"))
@@ -75,12 +83,8 @@ extension Peers {
                 hello: PeerHello(self.local, expected: expected, isProbe: isProbe), address: address, catalog: self.catalog)
             let key = ObjectIdentifier(peer)
             self.probes[key] = peer
-            let deadline = self.loop.assumeIsolated().scheduleTask(in: timeout) { [weak peer] in
-                peer?.end(PeerError(.timeout, "\(address) does not answer in time"))
-            }
             let finish: (Result<PeerHello, any Error>) -> Void = { result in
                 guard let peer = self.probes.removeValue(forKey: key) else { return }
-                deadline.cancel()
                 promise.completeWith(result)
                 peer.end(PeerError(.unreachable, "the visit is over"))
             }
@@ -92,10 +96,14 @@ extension Peers {
                 if onAccepted(peer) { finish(.success(hello)) }
             }
             peer.onEnd = { finish(.failure($0)) }
-            self.connect(peer, to: address).assumeIsolated().whenFailure { error in
-                finish(.failure(PeerError(.unreachable, "\(address) cannot be reached: \(ConnectionReason.describe(error))")))
+            self.connect(peer, to: address, lookupTimeout: lookupTimeout).assumeIsolated().whenComplete { result in
+                if case .failure(let error) = result {
+                    return finish(.failure(PeerError(.unreachable, "\(address) cannot be reached: \(ConnectionReason.describe(error))")))
+                }
+                let deadline = self.loop.scheduleTask(in: timeout) { peer.end(PeerError(.timeout, "\(address) does not answer in time")) }
+                promise.futureResult.whenComplete { _ in deadline.cancel() }
             }
             return promise.futureResult
-        }.get()
+        }
     }
 }

@@ -226,7 +226,8 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
             .childChannelOption(.writeBufferWaterMark, value: .init(low: 1 << 20, high: 4 << 20))
             .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.accept(channel) } }
         do {
-            let channel = try await bootstrap.bind(host: listen.host, port: Int(listen.port)).get()
+            let host = try await NameResolver.shared.listenAddress(of: listen.host)
+            let channel = try await bootstrap.bind(host: host, port: Int(listen.port)).get()
             try await loop.submit {
                 self.serverChannel = channel
                 self.keepSavingMemories()

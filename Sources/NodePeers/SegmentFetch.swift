@@ -57,13 +57,8 @@ package struct SegmentFetch: Sendable {
     }
 
     private func connect(to address: HostPort) async throws -> NIOAsyncChannel<ByteBuffer, ByteBuffer> {
-        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .connectTimeout(Peers.connectTimeout)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
-            .connect(host: address.host, port: Int(address.port))
-            // Do this here and not in an initializer. If a name has several addresses, there are several channels, and only one of them is
-            // connected.
-            .flatMapThrowing { [tls, silence, greeting] channel in
+        try await Connector(timeout: Peers.connectTimeout) { $0.channelOption(.socketOption(.so_keepalive), value: 1) }
+            .connect(to: address, on: MultiThreadedEventLoopGroup.singleton.next()) { [tls, silence, greeting] channel in
                 try channel.pipeline.syncOperations.addHandler(SilenceHandler(first: OutboundPeer.handshakeTimeout, longest: silence))
                 if let tls {
                     try channel.pipeline.syncOperations.addHandler(NIOSSLClientHandler(context: tls.client, serverHostname: nil))

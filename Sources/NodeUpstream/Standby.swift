@@ -126,6 +126,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         }
         let settings = upstream.settings
         handler.onReady = { [weak self, unowned handler] context in
+            var target = target
+            target.address = context.remoteAddress
             upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
                 guard let self, comparison.failure == nil, settings.isSameOrder(as: upstream.settings), handler.isReady else {
                     handler.leave(context)

@@ -11,10 +11,14 @@ extension Upstream {
     struct Target {
         var url: MySQLURL
         var password: SecretBytes
+        /// Where an open connection has found the server; nil to look its name up.
+        var address: SocketAddress?
+        /// How long to wait for the lookup, even if the name has known addresses; nil to use these at once if the lookup is late.
+        var lookupWait: TimeAmount?
     }
 
     /// A server that does not answer must not delay the next candidate for long.
-    private var connectTimeout: TimeAmount { settings.urls.count > 1 ? .seconds(4) : .seconds(10) }
+    var connectTimeout: TimeAmount { settings.urls.count > 1 ? .seconds(4) : .seconds(10) }
 
     func makeTarget(_ candidate: Int) throws -> Target {
         // The settings may have changed since a check began.
@@ -50,7 +54,6 @@ extension Upstream {
     func open(
         _ handler: UpstreamConnection, to target: Target, completion: @escaping (Result<any Channel, UpstreamFailure>) -> Void
     ) {
-        let (host, port) = (target.url.host, target.url.port)
         if let failure = stalledLogins[handler.endpoint]?.obstacle(at: .now()) {
             // Callers do not expect the completion before this function returns.
             return loop.assumeIsolated().execute {
@@ -60,34 +63,42 @@ extension Upstream {
         }
         watchLogin(of: handler)
         let bound = NIOLoopBound(handler, eventLoop: loop)
-        ClientBootstrap(group: loop)
-            .connectTimeout(connectTimeout)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(.recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 16 << 10, initial: 64 << 10, maximum: 512 << 10))
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(bound.value) }
-            }
-            .connect(host: host, port: Int(port))
-            .hop(to: loop)
-            .assumeIsolated()
-            .whenComplete { result in
-                if case .failure = result { handler.forgetOwner() }
-                completion(
-                    result.mapError {
-                        let endpoint = HostPort(host: host, port: port)
-                        return .retry(.upstreamUnreachable, "the upstream \(endpoint) cannot be reached: \(ConnectionReason.describe($0))")
-                    })
-            }
+        var connector = Connector(timeout: connectTimeout, lookupTimeout: target.lookupWait ?? connectTimeout) {
+            $0.channelOption(.socketOption(.so_keepalive), value: 1)
+                .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .channelOption(
+                    .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 16 << 10, initial: 64 << 10, maximum: 512 << 10))
+        }
+        connector.waitsForLookup = target.lookupWait != nil
+        connector.connect(to: handler.address, at: target.address, on: loop) { channel -> any Channel in
+            try channel.pipeline.syncOperations.addHandler(bound.value)
+            return channel
+        }
+        .assumeIsolated()
+        .whenComplete { result in
+            if case .failure = result { handler.forgetOwner() }
+            completion(
+                result.mapError {
+                    .retry(.upstreamUnreachable, "the upstream \(handler.endpoint) cannot be reached: \(ConnectionReason.describe($0))")
+                })
+        }
     }
 
     // MARK: - Can Kingbus pull from it?
 
     /// Checks whether Kingbus could pull from a candidate.
     ///
-    /// - Parameter completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
-    func probe(at candidate: Int, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
-        do { probe(at: try makeTarget(candidate)) { completion($0, $1.facts) } } catch {
+    /// - Parameters:
+    ///   - lookupWait: see ``Target/lookupWait``.
+    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
+    func probe(
+        at candidate: Int, lookupWait: TimeAmount? = nil, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void
+    ) {
+        do {
+            var target = try makeTarget(candidate)
+            target.lookupWait = lookupWait
+            probe(at: target) { completion($0, $1.facts) }
+        } catch {
             completion(.retry(.upstreamSettings, "the upstream's settings cannot be used: \(error)"), .init())
         }
     }

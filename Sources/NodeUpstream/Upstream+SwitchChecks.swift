@@ -16,6 +16,8 @@ extension Upstream {
     private static let answerTimeout = TimeAmount.seconds(4)
     /// How long a person waits for the comparison of a transaction, for which much of the log may have to be read.
     private static let comparisonTimeout = TimeAmount.seconds(1)
+    /// A person may just have changed the address of a name, so the checks wait for its lookup. The rest of ``answerTimeout`` is for the server.
+    private static let lookupWait = TimeAmount.seconds(2)
     /// The most transactions that are compared at a server. Each one needs a connection, and a part of the log must be read.
     private static let maxComparisons = 8
 
@@ -71,6 +73,8 @@ extension Upstream {
 
     /// Checks everything that could prevent a dump from a server. A block of the server does not count, because a person has named the server.
     private func tryOut(_ target: Target, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
+        var target = target
+        target.lookupWait = Self.lookupWait
         probe(at: target, isPardoned: true) { [self] failure, preparation in
             if let failure { return completion(failure, preparation.facts) }
             var isWaiting = true

@@ -45,7 +45,8 @@ extension Upstream {
     /// leads to another server, or that its settings were changed.
     private func check(_ connection: DumpConnection) {
         self.connection?.isProbing = true
-        probe(at: connection.candidate) { [self] failure, facts in
+        // The known address would lead to the server in use, wherever the name leads now.
+        probe(at: connection.candidate, lookupWait: connectTimeout) { [self] failure, facts in
             guard isInUse(connection) else { return }
             self.connection?.isProbing = false
             noteLogin(at: connection.candidate, failure)

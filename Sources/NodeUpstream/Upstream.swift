@@ -347,6 +347,9 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         _ contact: NIOLoopBoundBox<UpstreamContact>, _ term: UInt64, hasSameHistory: Bool = false
     ) {
         connection = DumpConnection(handler: handler, context: context, candidate: candidate)
+        // The name may lead to another server by now, whose history says nothing about this one.
+        var target = target
+        target.address = context.remoteAddress
         handler.onDumpRequest = { [self] preparation in
             connection?.contact = contact.value
             connection?.semiSync = preparation.facts.semiSync

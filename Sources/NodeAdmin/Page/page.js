@@ -248,7 +248,8 @@ function figure(title, value, level, detail, graph) {
 
 function figures({ upstream, replicas, executed_gtid_set: executed, leader, node }) {
   const isRunning = upstream.state === "running";
-  const server = upstream.host ? `${upstream.host}:${upstream.port}` : upstream.reason || "none is set";
+  const host = upstream.host?.includes(":") ? `[${upstream.host}]` : upstream.host;
+  const server = host ? `${host}:${upstream.port}` : upstream.reason || "none is set";
   const rate = latest("rate"), slowest = replicas.length ? latest("slowest") : null;
   const step = leader === node ? "commit" : "sync", duration = latest(step);
   return h("div", { class: "figures" },

@@ -12,6 +12,8 @@ struct ServerTarget: Sendable {
     var tools: ServerTools
     /// The transactions that a replica must have before clients can read from it again.
     var required = GTIDSet()
+    /// The `server_uuid` with which it is registered; empty if that is not known.
+    var serverUUID = ""
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.

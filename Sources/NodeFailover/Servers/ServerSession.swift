@@ -26,6 +26,11 @@ struct ServerSession {
             do throws(ClientError) {
                 let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
                 try connection.useStandardSession()
+                // The name, or its last known address, may lead to another server than the one that was asked about its state.
+                let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
+                guard target.serverUUID.isEmpty || found == target.serverUUID else {
+                    throw ClientError(.unreachable, at: connection.endpoint, "another server answers there, with the server_uuid \(found)")
+                }
                 self.connection = connection
                 return
             } catch {

@@ -49,7 +49,8 @@ package final class MySQLPort: Sendable {
                 }
             }
         do {
-            let channel = try await bootstrap.bind(host: address.host, port: Int(address.port)).get()
+            let host = try await NameResolver.shared.listenAddress(of: address.host)
+            let channel = try await bootstrap.bind(host: host, port: Int(address.port)).get()
             port.shared.withLock { $0.channel = channel }
         } catch {
             throw NodeError("--mysql-listen \(address) cannot be used: \(ConnectionReason.describe(error))")

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Log
+import MySQLClient
 import NIOCore
 import NIOPosix
 
@@ -46,10 +47,11 @@ struct RemainingNode {
             for member in asked {
                 guard let address = HostPort(parsing: member.peerAddress) else { continue }
                 group.addTask {
-                    let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(3))
-                    guard let channel = try? await bootstrap.connect(host: address.host, port: Int(address.port)).get() else { return nil }
-                    try? await channel.close()
-                    return member.name
+                    let loop = MultiThreadedEventLoopGroup.singleton.next()
+                    return try? await Connector(timeout: .seconds(3)).connect(to: address, on: loop) { channel in
+                        channel.close(promise: nil)
+                        return member.name
+                    }.get()
                 }
             }
             return await group.reduce(into: []) { names, name in if let name { names.insert(name) } }

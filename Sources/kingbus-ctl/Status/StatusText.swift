@@ -41,7 +41,7 @@ struct StatusText {
             if let reason = upstream.reason { return [("upstream", "\(upstream.state): \(reason)")] }
             return [("upstream", "none; set one with: kingbus-ctl upstream set mysql://user@host:3306")]
         }
-        var words = ["\(upstream.state), \(host):\(upstream.port.map(String.init) ?? Wording.absent)"]
+        var words = ["\(upstream.state), \(upstream.port.map { "\(HostPort(host: host, port: $0))" } ?? "\(host):\(Wording.absent)")"]
         words.append(upstream.semiSync ? "semi-sync" : "no semi-sync")
         if let bytes = upstream.lagBytes { words.append("behind by \(Wording.bytes(bytes))") }
         if let seconds = upstream.lagSeconds { words.append(Wording.seconds(seconds)) }

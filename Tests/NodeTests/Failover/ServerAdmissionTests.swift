@@ -71,6 +71,18 @@ import Testing
                 == given.code)
     }
 
+    @Test(arguments: [("db1:1-12", "The cluster may be behind"), ("db1:1-10,db3:1", "All servers would get them")])
+    func `a new copy is advised without a condition only for a server's own transactions`(executed: String, hint: String) throws {
+        var facts = ServerSamples.facts("db3")
+        facts.executed = ServerSamples.set(executed)
+        facts.checkRequirements()
+        let admission = try admission("db3")
+        let error = #expect(throws: AdminError.self) {
+            try admission.check(facts, Self.settings(), log: ServerSamples.set("db1:1-10"), serverIDs: [:])
+        }
+        #expect(error?.hint.hasPrefix(hint) == true)
+    }
+
     @Test func `two servers cannot have the same address, and there is a limit`() throws {
         var settings = Self.settings()
         let place = { (admission: ServerAdmission) in code { try admission.checkPlace(settings, serverUUID: ServerSamples.uuid("db3")) } }

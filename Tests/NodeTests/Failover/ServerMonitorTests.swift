@@ -18,6 +18,22 @@ import Testing
             tools: ServerTools(folder: "", logger: logger))
     }
 
+    @Test func `a task changes nothing at another server than the registered one`() async throws {
+        let port = try await SourcePort(ScriptedSource())
+        var target = try Self.target("db1", port.url)
+        target.serverUUID = "5e11fa47-71ca-11e1-9e33-c80aa9429562"
+        let reason: String = await withCheckedContinuation { [target] continuation in
+            WorkerThread {
+                do throws(ServerTaskError) {
+                    _ = try ServerSession(at: target)
+                    continuation.resume(returning: "")
+                } catch { continuation.resume(returning: error.reason) }
+            }.detach()
+        }
+        #expect(reason == "another server answers there, with the server_uuid \(ScriptedSource().serverUUID)")
+        try await port.close()
+    }
+
     @Test func `a server that answers, or refuses a login, lives; a closed port, and an open one without a greeting, do not`() async throws
     {
         var source = ScriptedSource()

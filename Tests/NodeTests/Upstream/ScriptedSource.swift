@@ -91,6 +91,8 @@ struct ScriptedSource: Sendable {
                 + (waitingCommits == nil ? [] : [["rpl_semi_sync_source_enabled", "ON"], ["rpl_semi_sync_source_timeout", "4294967295"]])
         } else if statement.hasPrefix("SHOW GLOBAL STATUS"), let waitingCommits {
             rows = [["Rpl_semi_sync_source_clients", "0"], ["Rpl_semi_sync_source_wait_sessions", "\(waitingCommits)"]]
+        } else if statement == "SELECT @@GLOBAL.server_uuid" {
+            rows = [[serverUUID]]
         } else if statement.contains("gtid_owned") {
             rows = [[""]]
         } else if statement.contains("gtid_executed") {

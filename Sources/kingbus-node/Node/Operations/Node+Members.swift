@@ -73,7 +73,8 @@ extension Node {
     /// Asks a node that is about to become a member for its identity.
     private func ask(_ name: String, at address: HostPort) async throws(AdminError) -> PeerHello {
         do {
-            return try await peers.probe(address, expecting: nil)
+            // The node that has passed the request on waits for six seconds. The lookup continues, so a second request has its answer.
+            return try await peers.probe(address, expecting: nil, lookupTimeout: .seconds(3))
         } catch let error as PeerError {
             switch error.code {
             case .unreachable, .timeout, .foreign, .overload:

@@ -2,9 +2,11 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import MySQLClient
+import NIOCore
 import NodeAdmin
 import NodeBase
 import NodeFailover
+import NodeUpstream
 
 /// Decides whether a MySQL server can be registered.
 ///
@@ -121,10 +123,14 @@ struct ServerAdmission: Sendable {
         guard known == nil, !settings.failover.servers.isEmpty else { return }
         let surplus = facts.executed.subtracting(log)
         guard surplus.isEmpty else {
+            let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
             throw .notAdded(
                 "own_transactions",
                 "it has transactions that the cluster does not have: \(surplus.brief)",
-                hint: "All servers would get them when it becomes the primary. Give it a new copy of the primary's data.")
+                hint: isOwn
+                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data."
+                    : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
+                        + "If the primary lacks them as well, give it a new copy of the primary's data.")
         }
     }
 
@@ -164,6 +170,7 @@ struct ServerAdmission: Sendable {
     /// A person waits for the answer, and the node that has passed the request on waits for six seconds.
     private static let options: MySQLConnection.Options = {
         var options = MySQLConnection.Options()
+        options.lookupTimeout = .seconds(2)
         options.connectTimeoutMilliseconds = 2500
         options.answerTimeoutMilliseconds = 1500
         return options

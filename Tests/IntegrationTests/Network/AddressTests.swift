@@ -1,0 +1,160 @@
+import Foundation
+import Glibc
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    @Suite("Host names and IPv6", .serialized) struct Addresses {
+        private let account = MySQLServer.Account()
+
+        private func privateFile(_ text: String, in folder: TemporaryFolder) throws -> String {
+            let file = try folder.write(text, to: "private")
+            try #require(chmod(file, 0o600) == 0)
+            return file
+        }
+
+        @Test("a name whose lookup hangs delays no commit, and a node returns although all lookups are slow")
+        func slowLookups() async throws {
+            // Nothing listens on the first address of n1 and of the primary.
+            var entries: [String: ScriptedNames.Entry] = [
+                "here.test": .init(addresses: ["127.0.0.1"]), "n1.test": .init(addresses: ["127.0.0.9", "127.0.0.1"]),
+                "n2.test": .init(addresses: [ScriptedNames.loopback6]), "n3.test": .init(addresses: ["127.0.0.1"]),
+                "db.test": .init(addresses: ["::1", "127.0.0.1"]),
+            ]
+            let names = try await ScriptedNames(entries)
+            let release = MySQLRelease.default
+            let primary = try await MySQLServer.start(
+                "primary", options: ["--plugin-load-add=\(release.spelling(of: "semisync_source.so"))", "--sync-binlog=1"])
+            try await primary.create(account)
+            try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+            try await primary.execute(
+                release.spelling(of: "SET GLOBAL rpl_semi_sync_source_timeout = 4294967295, GLOBAL rpl_semi_sync_source_enabled = ON"))
+
+            let folder = try TemporaryFolder("addresses")
+            let ports = NodeCluster.names.map { (name: $0, peer: FreePort.next()) }
+            let adminPort = FreePort.next()
+            let common = [
+                "--insecure", "--secret-file", try privateFile(String(repeating: "5a", count: 32), in: folder),
+                "--initial-cluster", ports.map { "\($0.name)=\($0.name).test:\($0.peer)" }.joined(separator: ","),
+                "--upstream", "mysql://\(account.name)@db.test:\(primary.port)",
+                "--upstream-password-file", try folder.write(account.password, to: "password"),
+            ]
+            let nodes = try ports.map { name, port in
+                let own = name == "n1" ? ["here.test:\(port)", "--admin-listen", "here.test:\(adminPort)"] : ["\(name).test:\(port)"]
+                return try NodeProcess(
+                    name, upstreamPort: nil, as: account, peerPort: port, flags: common + ["--peer-listen"] + own,
+                    environment: names.environment)
+            }
+            for node in nodes { _ = try node.launch() }
+
+            /// Lets a node lead, and returns how long the next commit takes.
+            func commit(under leader: String) async throws -> Duration {
+                try await eventually("\(leader) to lead") {
+                    // kingbus-ctl has the name of n3, too, and asks it first.
+                    let admin = "http://n3.test:\(nodes[2].adminPort),http://n1.test:\(adminPort)"
+                    return try await Command.run(
+                        try Repository.program("kingbus-ctl"), ["leader", "transfer", leader, "--admin", admin],
+                        environment: names.environment
+                    ).status == .code(0)
+                }
+                return try await ContinuousClock().measure { try await primary.execute("INSERT INTO shop.t VALUES ()") }
+            }
+            try await nodes[1].waitToReport("semi-sync") { $0.upstream.semiSync }
+            let usual = [try await commit(under: "n1"), try await commit(under: "n2"), try await commit(under: "n1")]
+
+            entries["n3.test"]?.milliseconds = nil
+            try names.set(entries)
+            await nodes[2].kill()
+            for node in nodes[...1] {
+                try await eventually("\(node.name) to look up n3") { try names.hangingLookups(of: "n3.test", by: node.pid) > 0 }
+            }
+            let withoutN3 = [try await commit(under: "n2"), try await commit(under: "n1")]
+            // The nodes know the primary's addresses.
+            entries["db.test"]?.milliseconds = nil
+            try names.set(entries)
+            let withoutPrimary = [try await commit(under: "n2"), try await commit(under: "n1")]
+            print("commits after changes of the leader: \(usual); n3's lookup hangs: \(withoutN3); the primary's, too: \(withoutPrimary)")
+            for time in withoutN3 + withoutPrimary { #expect(time < (usual.max() ?? .zero) + Duration.seconds(1).ifQuiet) }
+            for node in nodes[...1] { #expect(try names.hangingLookups(of: "n3.test", by: node.pid) == 1) }
+            #expect(!nodes[1].errorLines(with: "the lookup of the host's name got no answer").isEmpty, "\(nodes[1].errors)")
+
+            // That is longer than the time for connecting to a member.
+            try names.set(entries.mapValues { .init(addresses: $0.addresses, milliseconds: 1200) })
+            try await nodes[2].start()
+            _ = try await commit(under: "n3")
+        }
+
+        @Test(
+            "with IPv6 addresses and --mysql-require-tls, an attached replica and a former primary replicate",
+            .enabled(if: MySQLRelease.default >= .v80))
+        func failoverWithTLS() async throws {
+            let host = ScriptedNames.loopback6
+            func address(_ port: Int) -> String { host == "::1" ? "[::1]:\(port)" : "\(host):\(port)" }
+            let options = [
+                "--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1",
+                "--bind-address=\(Set(["127.0.0.1", host]).joined(separator: ","))",
+            ]
+            async let starting = MySQLServer.start("db2", options: options)
+            let servers = [try await MySQLServer.start("db1", options: options), try await starting]
+            for server in servers {
+                try await server.execute(
+                    "SET sql_log_bin = 0; CREATE USER admin IDENTIFIED BY '\(account.password)'; GRANT ALL ON *.* TO admin")
+            }
+            // The option is a part of the replica's own settings, and must stay.
+            try await servers[1].replicate(
+                fromPort: servers[0].port, settings: ["SOURCE_SSL = 1", "SOURCE_TLS_VERSION = 'TLSv1.3'"], starts: false)
+            let folder = try TemporaryFolder("addresses")
+            let password = try privateFile(account.password, in: folder)
+            let (adminPort, mysqlPort) = (FreePort.next(), FreePort.next())
+            func url(_ server: MySQLServer) -> String { "mysql://admin@\(address(server.port))" }
+            let node = try NodeProcess(
+                "n1", upstreamPort: nil, as: account,
+                flags: [
+                    "--mysql-require-tls", "--admin-listen", address(adminPort), "--mysql-listen", address(mysqlPort),
+                    "--peer-listen", address(FreePort.next()), "--upstream", url(servers[0]), "--upstream-password-file", password,
+                ])
+            _ = try node.launch()
+
+            /// Tries until it succeeds, because a busy server may miss the node's short deadlines.
+            @discardableResult
+            func control(_ arguments: String...) async throws -> String {
+                var text = ""
+                var failure: (any Error)?
+                do {
+                    try await eventually {
+                        do {
+                            text = try await Command.succeed(
+                                try Repository.program("kingbus-ctl"), arguments + ["--admin", "http://\(address(adminPort))"],
+                                environment: ["MYSQL_PWD": account.password, "HOME": folder.path]
+                            ).text
+                        } catch { failure = error }
+                        return !text.isEmpty
+                    }
+                } catch { throw CommandFailed(description: "\(failure ?? error); the node's log:\n\(node.errors.suffix(3000))") }
+                return text
+            }
+            try await servers[0].execute("CREATE DATABASE shop")
+            try await eventually("the node to read") { try await control("status").contains("running, \(address(servers[0].port))") }
+            try await control("servers", "add", "db1", url(servers[0]), "--password-file", password)
+            for server in servers { try await control("attach", url(server), "--run", "--replica-password-file", password) }
+            try await control("servers", "add", "db2", url(servers[1]), "--password-file", password)
+            let settings = "SELECT ssl_allowed, tls_version FROM performance_schema.replication_connection_configuration"
+            #expect(try await servers[1].query(settings) == [["YES", "TLSv1.3"]])
+
+            try await control("failover", "--to", "db2")
+            try await servers[1].execute("CREATE TABLE shop.t (id INT PRIMARY KEY)")
+            try await servers[0].waitToApply(try await servers[1].executedGTIDSet())
+
+            // A replica that was attached without TLS is told to attach again, which helps.
+            try await eventually("db1 to be a replica") { try await servers[0].value("SELECT @@offline_mode") == "0" }
+            try await servers[0].execute("STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0; START REPLICA")
+            try await eventually("the hint") {
+                try await Command.run(try Repository.program("kingbus-ctl"), ["status", "--admin", "http://\(address(adminPort))"])
+                    .text.split(whereSeparator: \.isWhitespace).joined(separator: " ").contains("Run kingbus-ctl attach mysql://root@")
+            }
+            try await control("attach", url(servers[0]), "--run", "--replica-password-file", password)
+            try await servers[1].execute("INSERT INTO shop.t VALUES (1)")
+            try await servers[0].waitToApply(try await servers[1].executedGTIDSet())
+        }
+    }
+}
