@@ -32,7 +32,7 @@ extension IntegrationTests {
 
             let folder = try TemporaryFolder("addresses")
             let ports = NodeCluster.names.map { (name: $0, peer: FreePort.next()) }
-            let adminPort = FreePort.next()
+            let (adminPort, unusedPort) = (FreePort.next(), FreePort.next())
             let common = [
                 "--insecure", "--secret-file", try privateFile(String(repeating: "5a", count: 32), in: folder),
                 "--initial-cluster", ports.map { "\($0.name)=\($0.name).test:\($0.peer)" }.joined(separator: ","),
@@ -50,8 +50,8 @@ extension IntegrationTests {
             /// Lets a node lead, and returns how long the next commit takes.
             func commit(under leader: String) async throws -> Duration {
                 try await eventually("\(leader) to lead") {
-                    // kingbus-ctl has the name of n3, too, and asks it first.
-                    let admin = "http://n3.test:\(nodes[2].adminPort),http://n1.test:\(adminPort)"
+                    // kingbus-ctl must get past the name of n3, whether its lookup hangs or nothing listens there.
+                    let admin = "http://n3.test:\(unusedPort),http://n1.test:\(adminPort)"
                     return try await Command.run(
                         try Repository.program("kingbus-ctl"), ["leader", "transfer", leader, "--admin", admin],
                         environment: names.environment
@@ -143,7 +143,8 @@ extension IntegrationTests {
 
             try await control("failover", "--to", "db2")
             try await servers[1].execute("CREATE TABLE shop.t (id INT PRIMARY KEY)")
-            try await servers[0].waitToApply(try await servers[1].executedGTIDSet())
+            // Kingbus ends all sessions of a former primary, so one statement cannot wait for this.
+            try await eventually("db1 to replicate") { try await servers[0].value("SELECT COUNT(*) FROM shop.t") == "0" }
 
             // A replica that was attached without TLS is told to attach again, which helps.
             try await eventually("db1 to be a replica") { try await servers[0].value("SELECT @@offline_mode") == "0" }
