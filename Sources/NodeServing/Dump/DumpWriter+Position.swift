@@ -15,19 +15,19 @@ extension DumpWriter {
             let next = selection.awaitedStart?.position ?? cursor.position
             replica.file = next.file
             replica.offset = request.place == nil ? BinlogDumpGTIDCommand.firstEventPosition : next.offset
-            write(replica.rotate, into: &output)
+            writeRotate(into: &output)
             // mysqlbinlog --raw, which always asks for a place, begins its copy of the file again at each FORMAT_DESCRIPTION.
             let hasFormat = isSameFile && request.place != nil
-            if !nextIsFormat, !hasFormat, !cursor.format.isEmpty { try writeFormat(into: &output) }
+            if !nextIsFormat, !hasFormat, !cursor.format.isEmpty { try writeFormat(endingAt: formatEnd, into: &output) }
         } else if cursor.position.offset > replica.offset, !selection.hasSkipped, let start = request.place {
             // The log has no events in between. If they are missing in a later epoch's first file, they were in older files already. If
             // they are missing where the log begins, a reader that began earlier in the file would miss them.
             let isLogsFirstFile = cursor.segment.startState.isFirstContact && cursor.segment.startState.file == replica.file
             if isLogsFirstFile, start.file == replica.file, start.offset < replica.offset { throw DumpFailure.unknownFile }
             replica.offset = cursor.position.offset
-            write(replica.rotate, into: &output)
+            writeRotate(into: &output)
         }
-        if !nextIsFormat, case .gtids = request.start { writeSkipped(into: &output) }
+        if !nextIsFormat, case .gtids = request.start { try writeSkipped(into: &output) }
         selection.hasSkipped = false
         isHeadDue = false
     }
@@ -35,16 +35,34 @@ extension DumpWriter {
     /// Appends an event that the stream has made.
     func write(_ event: [UInt8], into output: inout ByteBuffer) { packets.write(event.span.bytes, into: &output) }
 
+    private func writeRotate(into output: inout ByteBuffer) {
+        write(replica.rotate, into: &output)
+        replica.excessBytes = 0
+    }
+
+    /// Appends a heartbeat, after a ROTATE if the reader has counted too far: it would stop for good at the heartbeat alone.
+    ///
+    /// The count is not corrected earlier, because a replica begins a new relay log at each ROTATE.
+    func writePosition(into output: inout ByteBuffer) throws {
+        if replica.excessBytes > 0 {
+            writeRotate(into: &output)
+            // A replica of MySQL 5.7 forgets the format at a ROTATE. It does not count an event with the position 0.
+            if request.place == nil, !cursor.format.isEmpty { try writeFormat(endingAt: 0, into: &output) }
+        }
+        write(replica.heartbeat, into: &output)
+        replica.excessBytes = 0
+    }
+
     /// Appends the file's FORMAT_DESCRIPTION, as a source does if the stream does not begin with the file.
-    private func writeFormat(into output: inout ByteBuffer) throws {
+    private func writeFormat(endingAt end: UInt32, into output: inout ByteBuffer) throws {
         try announceChecksum()
         let format = cursor.format
         var event: [UInt8] = []
         try FormatDescriptionEvent.encode(
-            rewriting: format.span.bytes, created: 0, endPosition: formatEnd, serverID: replica.serverID, into: &event)
+            rewriting: format.span.bytes, created: 0, endPosition: end, serverID: replica.serverID, into: &event)
         write(event, into: &output)
         // A replica counts an event that has a position, and stops for good at a heartbeat from before its own position.
-        replica.offset = max(replica.offset, UInt64(formatEnd))
+        replica.offset = max(replica.offset, UInt64(end))
     }
 
     /// The end position in a FORMAT_DESCRIPTION that the stream sends. For a replica, which asks only by GTID, a position other than 0
@@ -64,7 +82,7 @@ extension DumpWriter {
     }
 
     /// Moves the reader to the next event, from the beginning of the file or over events that it has.
-    private func writeSkipped(into output: inout ByteBuffer) {
+    private func writeSkipped(into output: inout ByteBuffer) throws {
         // A reader may ask for any position, also for one after the next event.
         guard cursor.position.offset > replica.offset else { return }
         if isHeadDue, let fileHead = cursor.fileHead, cursor.position.offset - replica.offset >= UInt64(fileHead.count) {
@@ -72,9 +90,10 @@ extension DumpWriter {
             replica.offset += UInt64(fileHead.count)
         }
         if cursor.position.offset > replica.offset {
+            replica.excessBytes = max(0, replica.excessBytes - Int64(clamping: cursor.position.offset - replica.offset))
             replica.offset = cursor.position.offset
             // A replica would stop at a truncated position.
-            if replica.fitsHeartbeat { write(replica.heartbeat, into: &output) }
+            if replica.fitsHeartbeat { try writePosition(into: &output) }
         }
     }
 
@@ -83,6 +102,7 @@ extension DumpWriter {
         let rotate = try RotateEvent(decoding: event, checksum: cursor.checksum)
         let next = UpstreamPosition(file: cursor.names.name(of: rotate.fileName.array), offset: rotate.position)
         replica.rotatedTo = next
+        replica.excessBytes = 0
         guard !cursor.names.areUpstreams else { return packets.write(event, into: &output) }
         let envelope = EventEnvelope(
             timestamp: header.timestamp, serverID: header.serverID, flags: header.flags, position: .startingAt(cursor.position.offset),

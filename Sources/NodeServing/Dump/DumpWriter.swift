@@ -104,6 +104,7 @@ final class DumpWriter {
             try correctPosition(nextIsFormat: false, into: &output)
             guard output.readableBytes == before else { return }
         }
-        if hasBegun { write(replica.heartbeat, into: &output) }
+        // A ROTATE would divide the transaction between two relay logs.
+        if hasBegun, replica.excessBytes <= 0 || !isInTransaction { try writePosition(into: &output) }
     }
 }

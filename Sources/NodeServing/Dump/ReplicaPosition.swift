@@ -9,6 +9,8 @@ struct ReplicaPosition {
     /// Empty before the first ROTATE event.
     var file: [UInt8] = []
     var offset: UInt64
+    /// By how many bytes the reader's count is above ``offset``, because it got expanded transactions. Negative if it is below.
+    var excessBytes: Int64 = 0
     /// If the last event was the upstream's own ROTATE: the position to which it has moved the reader.
     var rotatedTo: UpstreamPosition?
     /// The checksum that the reader expects at the end of events. At first, it is the one that the reader announced; later, that of the last

@@ -90,6 +90,8 @@ extension ReplicaStream {
         }
         cursor.position.offset = end
         writer.replica.offset = end
+        writer.replica.excessBytes -= Int64(length)
+        writer.isInTransaction = true
         writer.replica.rotatedTo = nil
         return true
     }
@@ -100,6 +102,7 @@ extension ReplicaStream {
             var input = ByteReader(bytes.extracting(first: Int(min(UInt64(bytes.byteCount), expansion.compressedBytesLeft))))
             while output.readableBytes < Self.fillBytes, let header = try expansion.next(&input) {
                 writer.packets.write(expansion.event.span.bytes, into: &output)
+                writer.replica.excessBytes += Int64(header.eventLength)
                 if header.timestamp != 0 { writer.lastTimestamp = header.timestamp }
             }
             return input.offset
@@ -107,8 +110,6 @@ extension ReplicaStream {
         guard expansion.isAtEnd else { return }
         cursor.reader.consumePayload(cursor.checksum.byteCount)
         self.expansion = nil
-        // The reader has added up the lengths of these events, which together are longer than the compressed event.
-        writer.write(writer.replica.rotate, into: &output)
     }
 }
 

@@ -28,7 +28,8 @@ import Testing
         return [file.gtid(number), file.event(.transactionPayload, body + payload)]
     }
 
-    private func events(expanding: Bool, held: String = "") throws -> [[UInt8]] {
+    /// - Parameter heartbeats: how often the stream is asked for a heartbeat at the end.
+    private func events(expanding: Bool, held: String = "", heartbeats: Int = 0) throws -> [[UInt8]] {
         let request = ReplicaRequest(
             start: .gtids(SourceFile.set(held)), serverID: 2, isNonBlocking: false, wantsHeartbeatV2: true, announcedChecksum: .crc32,
             expandsPayloads: expanding, heartbeatNanoseconds: nil, replicaUUID: "")
@@ -38,6 +39,11 @@ import Testing
         while progress == .more {
             var buffer = ByteBuffer()
             progress = try stream.fill(&buffer)
+            bytes += buffer.readableBytesView
+        }
+        for _ in 0..<heartbeats {
+            var buffer = ByteBuffer()
+            try stream.writeHeartbeat(into: &buffer)
             bytes += buffer.readableBytesView
         }
         return try #require(payloads(of: bytes)).map { Array($0.bytes.dropFirst()) }
@@ -75,10 +81,6 @@ import Testing
                 if place > 0 { #expect(header.endPosition == end) }
                 if checksum == .crc32 { try verifyChecksum(event: event.span.bytes) }
             }
-            // A ROTATE event gives the real position to a reader that adds up the lengths of events.
-            let place = try #require(rest.first)
-            rest = rest.dropFirst()
-            #expect(try RotateEvent(decoding: place.span.bytes, checksum: checksum).position == UInt64(end))
         }
         #expect(rest.map { $0[4] } == [33, 2, 30, 16])
     }
@@ -88,8 +90,34 @@ import Testing
         try fixture.append([file.format()])
         try fixture.append(transaction(1, rowBytes: [300_000], in: &file) + transaction(2, rowBytes: [10], in: &file))
         #expect(try events(expanding: false).map { $0[4] } == [4, 15, 33, 40, 33, 40])
-        #expect(try events(expanding: true, held: "1").map { $0[4] } == [4, 15, 41, 33, 2, 30, 16, 4])
+        #expect(try events(expanding: true, held: "1").map { $0[4] } == [4, 15, 41, 33, 2, 30, 16])
         #expect(try events(expanding: true, held: "1-2").map { $0[4] } == [4, 15, 41])
+    }
+
+    @Test func `a count that is too high is corrected once, before the next heartbeat`() throws {
+        var file = SourceFile("b.000001")
+        try fixture.append([file.format()])
+        // Without compression, only the checksums make the events longer than their payload event. So it takes many.
+        for number: UInt64 in 1...3 { try fixture.append(transaction(number, rowBytes: Array(repeating: 1, count: 20), in: &file)) }
+        func types(_ events: [[UInt8]]) -> [UInt8] { events.map { $0[4] }.filter { [4, 33, 41].contains($0) } }
+
+        let sent = try events(expanding: true, heartbeats: 2)
+        #expect(types(sent) == [4, 33, 33, 33, 4, 41, 41])
+        let event = sent[sent.count - 3]
+        let format = try EventHeader(decoding: event.span.bytes)
+        #expect(format.type == .formatDescription && format.endPosition == 0)
+        let rotate = sent[sent.count - 4]
+        #expect(try RotateEvent(decoding: rotate.span.bytes, checksum: .crc32).position == UInt64(file.position))
+        #expect(types(try events(expanding: false, heartbeats: 1)) == [4, 33, 33, 33, 41])
+        // The skipped transaction is longer than the excess, so the heartbeat moves the reader forward.
+        #expect(types(try events(expanding: true, held: "2")) == [4, 33, 41, 33])
+    }
+
+    @Test func `a heartbeat over a skipped transaction does not lead backwards`() throws {
+        var file = SourceFile("b.000001")
+        try fixture.append([file.format()])
+        try fixture.append(transaction(1, rowBytes: Array(repeating: 1, count: 200), in: &file) + file.transaction(2) + file.transaction(3))
+        #expect(try events(expanding: true, held: "2").map { $0[4] }.suffix(8) == [16, 4, 15, 41, 33, 2, 30, 16])
     }
 
     @Test func `a reader that asks by position, and would continue there later, is refused`() throws {
