@@ -124,7 +124,7 @@ struct Oracle {
             let header = entry.header
             let mark = Mark(term: header.term, chain: header.chain)
             if index <= UInt64(life.view.count), life.view[Int(index) - 1] == mark { break }
-            if life.node.level == .one { try OlderBuild.read(entry) }
+            try OlderBuild(level: life.node.level)?.read(entry)
             fresh.append(mark)
             index -= 1
         }

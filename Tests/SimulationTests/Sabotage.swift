@@ -1,3 +1,5 @@
+import Common
+
 /// Bugs that a run can have on purpose. They prove that the checks find them.
 enum Sabotage: CaseIterable, Sendable {
     /// No disk makes anything durable when it syncs.
@@ -48,6 +50,8 @@ enum Sabotage: CaseIterable, Sendable {
     case raisesLevelUnasked
     /// A leader stores a setting that some members cannot read.
     case writesUnreadableSettings
+    /// A leader lets a user get definitions at feature level 4.
+    case allowsDefinitionsEarly
 
     /// Changes the plan so that the bug has an effect.
     func adjust(_ plan: inout Plan) {
@@ -65,9 +69,10 @@ enum Sabotage: CaseIterable, Sendable {
         case .raisesLevelUnasked:
             plan.nodes = max(3, plan.nodes)
             plan.hasOlderBuilds = true
-        case .writesUnreadableSettings:
+        case .writesUnreadableSettings, .allowsDefinitionsEarly:
             plan.nodes = max(3, plan.nodes)
             plan.hasOlderBuilds = true
+            plan.olderLevel = self == .allowsDefinitionsEarly ? .four : .one
             plan.faults = [.settings, .settings, .leaderDeath]
         default: plan.faults += [.death, .deathOfAll, .partition, .wipe, .members]
         }

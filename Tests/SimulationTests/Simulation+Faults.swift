@@ -167,10 +167,23 @@ extension Simulation {
             try consensus.changeSettings({ $0.segmentSize = size }) { [unowned self] outcome in
                 if case .committed = outcome { oracle.totals.settings += 1 }
             }
-            if life.node.level == .supported { try changePassword(consensus) }
-        } catch is ClusterSettings.LevelError where consensus.factory.state.settings.featureLevel < .three {
-            note(life.node, "keeps no old password, because some members could not read it")
+            guard life.node.level == .supported else { return }
+            try changePassword(consensus)
+            try allowDefinitions(consensus)
+        } catch let error as ClusterSettings.LevelError where consensus.factory.state.settings.featureLevel < error.level {
+            note(life.node, "refuses a setting: \(error)")
         } catch { fail(error) }
+    }
+
+    /// Lets all users get definitions, which members below feature level 5 cannot read.
+    private func allowDefinitions(_ consensus: Consensus) throws {
+        var settings = consensus.factory.state.settings
+        for index in settings.users.indices { settings.users[index].getsDefinitions = true }
+        if sabotage == .allowsDefinitionsEarly, settings.featureLevel == .four {
+            consensus.append(settings, completion: nil)
+            return consensus.pump()
+        }
+        try consensus.changeSettings({ [users = settings.users] in $0.users = users }, completion: { _ in })
     }
 
     /// Keeps a user's old password, which members below feature level 3 cannot read.

@@ -57,7 +57,7 @@ extension Simulation {
         guard var log = try openLog(node, logOptions) else { return }
         if log.recovered.state == nil {
             guard !node.isFounded else { throw Violation("\(node.name) has an empty log after a restart") }
-            if node.level == .one { try OlderBuild.read(beginning) }
+            try OlderBuild(level: node.level)?.read(beginning)
             try Bootstrap.store(beginning, in: log)
             log.stop()
             log = try Log.open(directory: "/data", fileSystem: node.disk, options: logOptions)

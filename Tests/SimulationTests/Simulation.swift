@@ -58,6 +58,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
         self.trace = trace
         random = SeededGenerator(seed: seed)
         var plan = Plan(&random)
+        if seed.isMultiple(of: 3) { plan.olderLevel = .four }
         adjust(&plan)
         self.plan = plan
         source = Source(plan)
@@ -67,7 +68,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
             nodes.append(
                 SimulatedNode(
                     number: number, incarnation: UInt64(number) + 1, disk: disk, clockRate: UInt64.random(in: 850...1150, using: &random),
-                    level: plan.hasOlderBuilds ? .one : .supported))
+                    level: plan.hasOlderBuilds ? plan.olderLevel : .supported))
         }
         let empty = LogState(
             clusterID: SourceID(high: 7, low: seed), serverID: 77, serverUUID: SourceID(high: 7, low: 8),

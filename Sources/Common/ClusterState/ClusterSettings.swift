@@ -34,6 +34,8 @@ public struct ClusterSettings: Hashable, Sendable {
         /// A ``PasswordVerifier``, sealed with the key of the secret file.
         public var sealedVerifier: [UInt8]
         public var oldPassword: OldPassword?
+        /// Whether nodes pass its questions about the definitions of tables to the upstream.
+        package var getsDefinitions = false
 
         public init(name: String, sealedVerifier: [UInt8]) {
             self.name = name

@@ -20,9 +20,11 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     case three = 3
     /// ``ClusterSettings``: the registered MySQL servers and the step of a failover (fields 15 to 19).
     case four = 4
+    /// ``ClusterSettings/User``: whether it may ask for the definitions of tables (field 5).
+    case five = 5
 
     /// The highest level that this build reads and writes.
-    public static let supported = FeatureLevel.four
+    public static let supported = FeatureLevel.five
 
     /// The first release that supports it.
     public var release: String {
@@ -31,6 +33,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
         case .two: "0.2.0"
         case .three: "0.3.0"
         case .four: "0.4.0"
+        case .five: "0.5.0"
         }
     }
 
@@ -95,6 +98,7 @@ extension ClusterSettings {
         Addition("a client certificate in an upstream's URL", .two) { $0.upstream.hasURL { $0.sslCertificate != nil } },
         Addition("an old password that still works", .three) { $0.users.contains { $0.oldPassword != nil } },
         Addition("a registered MySQL server", .four) { $0.failover != FailoverSettings() },
+        Addition("a user that gets table definitions", .five) { $0.users.contains(where: \.getsDefinitions) },
     ]
 
     /// Something is set that some members cannot read.

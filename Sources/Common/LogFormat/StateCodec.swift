@@ -69,7 +69,9 @@ extension ClusterSettings {
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum BlockTag { static let serverUUID: UInt16 = 1, code: UInt16 = 2, message: UInt16 = 3, gtids: UInt16 = 4, hint: UInt16 = 5 }
-    private enum UserTag { static let name: UInt16 = 1, verifier: UInt16 = 2, oldVerifier: UInt16 = 3, oldEnd: UInt16 = 4 }
+    private enum UserTag {
+        static let name: UInt16 = 1, verifier: UInt16 = 2, oldVerifier: UInt16 = 3, oldEnd: UInt16 = 4, definitions: UInt16 = 5
+    }
     private enum ConsumerTag { static let name: UInt16 = 1, holdBytes: UInt16 = 2, expandCompressed: UInt16 = 3, neededIndex: UInt16 = 4 }
 
     public func encoded() -> [UInt8] {
@@ -90,6 +92,8 @@ extension ClusterSettings {
                 inner.field(UserTag.oldVerifier, old.sealedVerifier)
                 inner.field(UserTag.oldEnd, old.end)
             }
+            // Builds of levels 1 to 4 refuse this field.
+            if user.getsDefinitions { inner.field(UserTag.definitions, true) }
             writer.field(Tag.user, inner.bytes)
         }
         for consumer in consumers {
@@ -208,6 +212,7 @@ extension ClusterSettings {
             case UserTag.verifier: user.sealedVerifier = value.array
             case UserTag.oldVerifier: user.oldPassword = User.OldPassword(sealedVerifier: value.array, end: 0)
             case UserTag.oldEnd: user.oldPassword?.end = try fields.integer(value)
+            case UserTag.definitions: user.getsDefinitions = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }
         }

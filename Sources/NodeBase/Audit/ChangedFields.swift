@@ -53,6 +53,7 @@ extension ClusterSettings {
         for user in users {
             fields["user \(user.name)"] = .secret(user.sealedVerifier)
             if let old = user.oldPassword { fields["user \(user.name) old_password_until"] = .text(UnixTime.text(old.end)) }
+            if user.getsDefinitions { fields["user \(user.name) definitions"] = .text("true") }
         }
         for consumer in consumers {
             fields["consumer \(consumer.name)"] = .text(

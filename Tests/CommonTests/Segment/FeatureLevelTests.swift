@@ -99,6 +99,18 @@ import Testing
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
     }
 
+    @Test func `a user gets definitions only when all members run release 0.5.0`() throws {
+        var settings = ClusterSettings(segmentSize: 1)
+        settings.featureLevel = .four
+        settings.users = [.init(name: "a", sealedVerifier: [1])]
+        settings.users[0].getsDefinitions = true
+        let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
+        #expect(error?.description == "a user that gets table definitions needs all members to run 0.5.0 or newer")
+        settings.featureLevel = .five
+        try settings.checkLevel()
+        #expect(try ClusterSettings(decoding: settings.encoded().span.bytes).users[0].getsDefinitions)
+    }
+
     @Test func `a setting that older members cannot read is refused until the level allows it`() throws {
         let additions = [ClusterSettings.Addition("an age of the log", .two) { $0.retainAge != nil }]
         var settings = ClusterSettings(segmentSize: 1)

@@ -48,7 +48,8 @@ enum SegmentSamples {
         settings.users[1].oldPassword = .init(sealedVerifier: [8, 8], end: 1_800_000_000)
         settings.consumers = [.init(name: "c", holdBytes: 77, expandCompressed: true, neededIndex: 30)]
         settings.keyCheck = [4, 4]
-        settings.featureLevel = .four
+        settings.users[0].getsDefinitions = true
+        settings.featureLevel = .five
         let members = [
             Member(name: "n1", incarnation: 1, role: .voter, peerAddress: "a:1", mysqlAddress: "a:2", adminAddress: "a:3"),
             Member(name: "n2", incarnation: 2, role: .learner, peerAddress: "b:1", mysqlAddress: "b:2", adminAddress: "b:3"),
