@@ -105,12 +105,17 @@ public final class MySQLConnection {
     /// - Throws: ``ClientError``, with the code `server` if the server refuses the statement. The connection can then still be used.
     @discardableResult
     public func query(_ sql: String) throws(ClientError) -> ResultSet {
-        send(.query(Array(sql.utf8)))
-        switch try answer() {
+        switch try answer(to: sql) {
         case .ok: return ResultSet(columns: [])
         case .rows(let result): return result
         case .refused(let packet): throw ClientError(packet, at: endpoint)
         }
+    }
+
+    /// Like ``query(_:)``, but returns the server's error as it was sent.
+    package func answer(to sql: String) throws(ClientError) -> Answer {
+        send(.query(Array(sql.utf8)))
+        return try answer()
     }
 
     /// The answer of a server to a statement.

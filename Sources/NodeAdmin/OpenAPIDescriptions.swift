@@ -154,6 +154,9 @@ enum OpenAPIDescriptions {
         "old_password_until":
             "The end of the time in which the password before the last change works: RFC 3339, UTC. Null if it does not work.",
         "User.replicas": "The number of readers that are connected as this user, at all nodes.",
+        "definitions": "Whether nodes pass the user's questions about the definitions of tables to the upstream.",
+        "DefinitionsChange.enabled": "Whether the user gets the definitions of tables.",
+        "warning": "Only after a user got definitions: why the upstream may not answer its questions, and what to do.",
         "password": "The new password.",
         "UpstreamChange.password": "The password for the servers. Without it, the stored one stays.",
         "UpstreamSwitch.password": "The password for the server. Without it, the stored one is used if it was for this server.",

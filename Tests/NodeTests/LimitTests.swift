@@ -45,6 +45,10 @@ import Testing
             "pattern of LIKE": ["NodeServing/SQL/LikePattern maxCharacters"],
             "user variables of a connection": ["\(session) maxUserVariables", "\(session) maxUserVariableBytes"],
             "prepared statements of a connection": ["\(prepared) maxCount", "\(prepared) maxTextBytes"],
+            "answer of the upstream about definitions": [
+                "NodeServing/Definitions/Definitions answerTimeout", "NodeServing/Definitions/DefinitionSession maxAnswerBytes",
+            ],
+            "connections of a node to the upstream for definitions": ["NodeServing/Definitions/Definitions maxConnections"],
             "connections to a node's admin port": ["\(http) maxConnections"],
             "path and headers of an HTTP request": ["\(http) maxHeadBytes", "\(http) maxHeaders"],
             "path of a change": ["\(http) maxPathBytes"],

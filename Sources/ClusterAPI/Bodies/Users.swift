@@ -1,6 +1,8 @@
 /// `GET /v1/users`, and the answer to every change of them.
 public struct UsersAnswer: Codable, Hashable, Sendable {
     public var users: [UserStatus]
+    /// After a user got definitions: why the upstream may not answer its questions. Nil if nothing is missing, and in other answers.
+    package var warning: String?
 
     public init(users: [UserStatus]) { self.users = users }
 }
@@ -12,6 +14,8 @@ public struct UserStatus: Codable, Hashable, Sendable {
     @Nullable public var oldPasswordUntil: String?
     /// The number of replicas and other readers that are connected as this user, at all nodes.
     public var replicas: UInt64
+    /// Whether it may ask for the definitions of tables. Releases before 0.5.0 do not send it.
+    package var definitions: Bool?
 
     public init(name: String, oldPasswordUntil: String?, replicas: UInt64) {
         self.name = name
@@ -22,7 +26,7 @@ public struct UserStatus: Codable, Hashable, Sendable {
     enum CodingKeys: String, CodingKey {
         case name
         case oldPasswordUntil = "old_password_until"
-        case replicas
+        case replicas, definitions
     }
 }
 
@@ -30,13 +34,15 @@ public struct UserStatus: Codable, Hashable, Sendable {
 public struct UserAddition: RequestParameters, CustomStringConvertible {
     public var name: String
     public var password: String
+    /// Whether it may ask for the definitions of tables. If it is nil, a new user may not, and an existing one does not change.
+    package var definitions: Bool?
 
     public init(name: String, password: String) {
         self.name = name
         self.password = password
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name, password }
+    public enum CodingKeys: CodingKey, CaseIterable { case name, password, definitions }
 
     /// Without the password.
     public var description: String { "UserAddition(\(name))" }
@@ -63,6 +69,15 @@ public struct PasswordChange: RequestParameters, CustomStringConvertible {
 
     /// Without the password.
     public var description: String { "PasswordChange(\(name))" }
+}
+
+/// The body of `PUT /v1/users/{name}/definitions`.
+package struct DefinitionsChange: RequestParameters {
+    package var enabled: Bool
+
+    package init(enabled: Bool) { self.enabled = enabled }
+
+    package enum CodingKeys: CodingKey, CaseIterable { case enabled }
 }
 
 /// The body of `DELETE /v1/users`.

@@ -1,15 +1,18 @@
 extension SQLParser {
     /// Reads the rest of a statement that begins with SHOW.
     mutating func show() throws(SQLError) -> SQLShow {
-        var result = SQLShow(subject: try showSubject())
-        if skip(.like) {
-            guard case .string(let pattern) = current.kind else { throw syntaxError }
-            advance()
-            result.like = .literal(.text(pattern))
-        } else if skip(.where) {
-            result.filter = try expression()
-        }
-        return result
+        let subject = try showSubject()
+        let (like, filter) = try selection()
+        return SQLShow(subject: subject, like: like.map { .literal(.text($0)) }, filter: filter)
+    }
+
+    /// Reads LIKE or WHERE, if one follows.
+    mutating func selection() throws(SQLError) -> (like: String?, filter: SQLExpression?) {
+        if skip(.where) { return (nil, try expression()) }
+        guard skip(.like) else { return (nil, nil) }
+        guard case .string(let pattern) = current.kind else { throw syntaxError }
+        advance()
+        return (pattern, nil)
     }
 
     private mutating func showSubject() throws(SQLError) -> SQLShow.Subject {

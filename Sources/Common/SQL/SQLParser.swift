@@ -10,9 +10,9 @@ struct SQLParser {
     /// How many `?` were read so far; nil if the statement may not have any.
     var parameterCount: Int?
 
-    init(_ source: [UInt8], version: Int) throws(SQLError) {
+    init(_ source: [UInt8], version: Int, mode: SQLTokenizer.Mode = SQLTokenizer.Mode()) throws(SQLError) {
         self.source = source
-        tokens = try SQLTokenizer.tokens(of: source, version: version)
+        tokens = try SQLTokenizer.tokens(of: source, version: version, mode: mode)
     }
 }
 

@@ -39,8 +39,8 @@ package struct SQLTokenizer {
     }
 
     /// All tokens; the last one is ``SQLToken/Kind/end``.
-    static func tokens(of source: [UInt8], version: Int) throws(SQLError) -> [SQLToken] {
-        var tokenizer = SQLTokenizer(source, version: version)
+    static func tokens(of source: [UInt8], version: Int, mode: Mode = Mode()) throws(SQLError) -> [SQLToken] {
+        var tokenizer = SQLTokenizer(source, version: version, mode: mode)
         var tokens: [SQLToken] = []
         while true {
             let token = try tokenizer.next()

@@ -48,6 +48,13 @@ package struct Grants: Hashable, Sendable {
             || table.map { includes(granted[[database, $0]]) } ?? false
     }
 
+    /// Whether the user has a privilege globally, or somewhere outside the server's own databases.
+    package func hasAnywhere(_ privilege: String) -> Bool {
+        granted.contains { scope, privileges in
+            !Self.systemDatabases.contains(scope.first ?? "") && !privileges.isDisjoint(with: [privilege, Self.all])
+        }
+    }
+
     /// The statement that grants what is missing, globally or in one place; nil if nothing is. It names the database only to take back a revoke.
     package func statement(for wanted: [String], database: String? = nil, table: String? = nil) -> String? {
         let missing = wanted.filter { !has($0, database: database, table: table) }

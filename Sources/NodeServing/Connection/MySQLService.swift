@@ -20,6 +20,7 @@ package final class MySQLService: Sendable {
     let hostname: String
     let port: UInt16
     package let logins: Logins
+    package let definitions: Definitions
     private let started = NIODeadline.now()
     private let handshake: Mutex<ServerHandshake.Configuration?>
     /// Waits until this node has applied everything that is committed; false if the cluster cannot be asked.
@@ -50,6 +51,7 @@ package final class MySQLService: Sendable {
         self.port = port
         self.logins = logins
         self.logger = logger
+        definitions = Definitions(logger: logger)
         files = BinlogFiles { error in
             catalog.suspect(error)
             logger.error("the log cannot be read to find the upstream's binlog files in it: \(error)")
@@ -61,6 +63,11 @@ package final class MySQLService: Sendable {
     /// Whether a user is a named consumer that cannot read compressed transactions.
     func expandsPayloads(for user: String) -> Bool {
         committed.snapshot.state.settings.consumers.contains { $0.name == user && $0.expandCompressed }
+    }
+
+    /// Whether a user's questions about the definitions of tables are passed to the upstream.
+    func passesDefinitions(for user: String) -> Bool {
+        committed.snapshot.state.settings.users.contains { $0.getsDefinitions && $0.name == user }
     }
 
     package func setCatchUp(_ catchUp: @escaping CatchUp) { self.catchUp.withLock { $0 = catchUp } }
@@ -172,6 +179,7 @@ package final class MySQLService: Sendable {
             port: port, connection: connection, now: UnixTime.now)
         facts.uptimeSeconds = uptimeSeconds
         facts.isCaughtUp = isCaughtUp
+        facts.getsDefinitions = passesDefinitions(for: connection.user)
         facts.gtidExecuted = state.executed
         facts.gtidPurged = snapshot.purged
         facts.binlog = binlogFacts(snapshot)

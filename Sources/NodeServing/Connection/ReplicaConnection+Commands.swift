@@ -1,6 +1,7 @@
 import Common
 import NIOCore
 import NodeConsensus
+import Synchronization
 
 /// The commands of a client that has logged in, and SQL.
 extension ReplicaConnection {
@@ -18,8 +19,9 @@ extension ReplicaConnection {
         switch command {
         case .quit: close(context)
         case .ping, .setOption, .initDatabase, .resetConnection: handleSession(command, context)
-        case .query(let text):
-            answer(text, context) { session, facts in SQLEvaluator.answer(to: text.span.bytes, session: &session, facts: facts) }
+        case .query(let text) where takesSeveralStatements:
+            answerFirst(of: SQLStatementList(text, version: service.version.number), context)
+        case .query(let text): answer(text, context)
         case .statementPrepare, .statementExecute, .statementSendLongData, .statementClose, .statementReset:
             handleStatement(command, context)
         case .statistics: send([Array("Uptime: \(service.uptimeSeconds)  Kingbus binlog server".utf8)], context)
@@ -34,8 +36,11 @@ extension ReplicaConnection {
 
     private func handleSession(_ command: ClientCommand, _ context: ChannelHandlerContext) {
         if case .resetConnection = command { (session, statements) = (SessionVariables(), PreparedStatements()) }
+        // 0 is MYSQL_OPTION_MULTI_STATEMENTS_ON, and the only other option is its opposite.
+        if case .setOption(let option) = command { takesSeveralStatements = option == 0 }
         if case .initDatabase(let name) = command {
-            do { try session.change(to: String(decoding: name, as: UTF8.self)) } catch { return sendError(error.packet, context) }
+            let (name, takesAny) = (String(decoding: name, as: UTF8.self), service.passesDefinitions(for: client.user))
+            do { try session.change(to: name, takesAny: takesAny) } catch { return sendError(error.packet, context) }
         }
         sendOK(context)
     }
@@ -50,7 +55,7 @@ extension ReplicaConnection {
                 send(writer, context)
             case .statementExecute(let id, let bytes):
                 let (statement, values) = try statements.execute(id, bytes)
-                answer([], isBinary: true, context) { session, facts in
+                answer([], service.facts(for: facts, statement: [], isCaughtUp: false), isBinary: true, context) { session, facts in
                     SQLEvaluator.answer(to: statement, parameters: values, session: &session, facts: facts)
                 }
             case .statementSendLongData(let id): statements.takeLongData(id)
@@ -71,20 +76,69 @@ extension ReplicaConnection {
         ConnectionFacts(id: UInt64(client.id), user: client.user, host: client.address, tls: tls, compression: handshake.compression)
     }
 
-    /// Answers a statement.
+    /// Answers the next statement of a query that has several.
+    func continueQuery(_ context: ChannelHandlerContext) {
+        guard let laterStatements else { return }
+        parser.nextSequence = sequenceAfterAnswer
+        answerFirst(of: laterStatements, context)
+        parser.nextSequence = 0
+    }
+
+    private func answerFirst(of list: SQLStatementList, _ context: ChannelHandlerContext) {
+        var list = list
+        let text = list.removeFirst()
+        laterStatements = list.isEmpty ? nil : list
+        answer(text, context)
+    }
+
+    /// Answers a statement that came as text.
+    private func answer(_ text: [UInt8], _ context: ChannelHandlerContext) {
+        let known = service.facts(for: facts, statement: text, isCaughtUp: false)
+        if known.getsDefinitions {
+            var evaluator = SQLEvaluator(session: session, facts: known)
+            do {
+                if let query = try evaluator.definitionQuery(text) { return ask(query, evaluator, context) }
+            } catch { return sendError(error.packet, context) }
+        }
+        answer(text, known, isBinary: false, context) { session, facts in
+            SQLEvaluator.answer(to: text.span.bytes, session: &session, facts: facts)
+        }
+    }
+
+    /// Answers with what the upstream answers.
+    private func ask(_ query: SQLDefinitionQuery, _ evaluator: SQLEvaluator, _ context: ChannelHandlerContext) {
+        let outcome = DefinitionOutcome()
+        var timeout: Scheduled<Void>?
+        let resume = suspend(context) { [self] in
+            timeout?.cancel()
+            var evaluator = evaluator
+            switch outcome.value.withLock({ $0 }) {
+            case .failure(let error): sendError(error, context)
+            case .success(let all):
+                do throws(SQLError) { send(try evaluator.select(from: all, by: query), context) } catch { sendError(error.packet, context) }
+            }
+        }
+        timeout = context.eventLoop.scheduleTask(in: Definitions.answerTimeout) { resume() }
+        service.definitions.ask(query.subject) { answer in
+            outcome.value.withLock { $0 = answer }
+            resume()
+        }
+    }
+
+    private func send(_ result: ResultSet, _ context: ChannelHandlerContext) {
+        var writer = PacketWriter(sequence: parser.nextSequence)
+        var encoder = ResultSetEncoder(columns: result.columns, capabilities: handshake.capabilities, status: status, into: &writer)
+        for row in result.rows { encoder.append(row, into: &writer) }
+        encoder.finish(into: &writer)
+        send(writer, context)
+    }
+
+    /// Adds what the statement needs to the facts, one thing after the other, until there is an answer.
     ///
     /// - Parameters:
     ///   - text: what the process list shows.
     ///   - isBinary: whether rows are sent as for a prepared statement.
     ///   - evaluate: called again if the facts lacked something.
-    private func answer(
-        _ text: [UInt8], isBinary: Bool = false, _ context: ChannelHandlerContext,
-        evaluate: @escaping (inout SessionVariables, SQLFacts) -> SQLAnswer
-    ) {
-        answer(text, service.facts(for: facts, statement: text, isCaughtUp: false), isBinary: isBinary, context, evaluate: evaluate)
-    }
-
-    /// Adds what the statement needs to the facts, one thing after the other, until there is an answer.
     private func answer(
         _ text: [UInt8], _ known: SQLFacts, isBinary: Bool, _ context: ChannelHandlerContext,
         evaluate: @escaping (inout SessionVariables, SQLFacts) -> SQLAnswer
@@ -105,14 +159,11 @@ extension ReplicaConnection {
         case .ok: sendOK(context)
         case .error(let error): sendError(error.packet, context)
         case .kill(let target, let queryOnly): kill(target, queryOnly: queryOnly, context)
-        case .resultSet(let result):
+        case .resultSet(let result) where isBinary:
             var writer = PacketWriter(sequence: parser.nextSequence)
-            if isBinary {
-                writer.appendBinary(result.protocolResultSet, capabilities: handshake.capabilities)
-            } else {
-                writer.append(result.protocolResultSet, capabilities: handshake.capabilities)
-            }
+            writer.appendBinary(result.protocolResultSet, capabilities: handshake.capabilities)
             send(writer, context)
+        case .resultSet(let result): send(result.protocolResultSet, context)
         }
     }
 
@@ -136,6 +187,11 @@ extension ReplicaConnection {
         if !queryOnly || service.registry.isDumping(number) { _ = service.registry.close(number) }
         sendOK(context)
     }
+}
+
+/// Takes the upstream's answer from its thread to the connection's loop.
+private final class DefinitionOutcome: Sendable {
+    let value = Mutex<Result<ResultSet, ErrorPacket>>(.failure(Definitions.unavailable("it has not answered in time")))
 }
 
 extension SQLError {

@@ -36,6 +36,12 @@ final class ReplicaConnection: ChannelDuplexHandler {
     var parser = PacketParser()
     var session = SessionVariables()
     var statements = PreparedStatements()
+    /// Whether a query may have several statements.
+    var takesSeveralStatements = false
+    /// The statements of the last query that were not begun yet; nil if there are none.
+    var laterStatements: SQLStatementList?
+    /// The number of the packet after the last one that was sent. The answers to the statements of one query are numbered together.
+    private(set) var sequenceAfterAnswer: UInt8 = 0
     private(set) var compression: CompressionHandler?
     private(set) var tls: ConnectionFacts.TLS?
     private let cipherReader = CipherReader()
@@ -108,20 +114,24 @@ final class ReplicaConnection: ChannelDuplexHandler {
         defer { isDraining = false }
         var commandsLeft = Self.commandsPerTurn
         do {
-            while phase != .closed, canTakeCommands(context), let range = try nextPayload(context) {
-                let payload = parser.payload(range).array
-                switch phase {
-                case .login: try logIn(payload.span.bytes, context)
-                case .command:
-                    try handleCommand(payload.span.bytes, context)
-                    commandsLeft -= 1
-                    // An answer that waits has suspended the connection already.
-                    if commandsLeft == 0, phase != .closed, !isSuspended {
-                        let resume = suspend(context) {}
-                        context.eventLoop.assumeIsolated().scheduleTask(in: ReplicaDump.betweenTurns) { resume() }
-                        return
+            while phase != .closed, canTakeCommands(context) {
+                if laterStatements != nil {
+                    continueQuery(context)
+                } else {
+                    guard let range = try nextPayload(context) else { return }
+                    let payload = parser.payload(range).array
+                    if phase == .login {
+                        try logIn(payload.span.bytes, context)
+                        continue
                     }
-                case .closed: return
+                    try handleCommand(payload.span.bytes, context)
+                }
+                commandsLeft -= 1
+                // An answer that waits has suspended the connection already.
+                if commandsLeft == 0, phase != .closed, !isSuspended {
+                    let resume = suspend(context) {}
+                    context.eventLoop.assumeIsolated().scheduleTask(in: ReplicaDump.betweenTurns) { resume() }
+                    return
                 }
             }
         } catch let error as PacketError {
@@ -252,6 +262,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
             }
             client.user = handshake.user
             client.capabilities = handshake.capabilities
+            takesSeveralStatements = handshake.capabilities.contains(.multiStatements)
             parser.maxPayloadBytes = .max
             parser.maxKeptBytes = Self.maxCommandBytes
             parser.nextSequence = 0
@@ -317,9 +328,14 @@ final class ReplicaConnection: ChannelDuplexHandler {
 
     // MARK: - Answers
 
-    func sendOK(_ context: ChannelHandlerContext) { send([OKPacket().encoded(for: handshake.capabilities)], context) }
+    /// The status at the end of an answer.
+    var status: StatusFlags { laterStatements == nil ? .autocommit : [.autocommit, .moreResultsExist] }
 
+    func sendOK(_ context: ChannelHandlerContext) { send([OKPacket(status: status).encoded(for: handshake.capabilities)], context) }
+
+    /// An error ends a query with several statements.
     func sendError(_ error: ErrorPacket, _ context: ChannelHandlerContext) {
+        laterStatements = nil
         send([error.encoded(for: handshake.capabilities)], context)
     }
 
@@ -331,6 +347,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
 
     func send(_ writer: PacketWriter, _ context: ChannelHandlerContext) {
         parser.nextSequence = writer.sequence
+        sequenceAfterAnswer = writer.sequence
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: writer.bytes)), promise: nil)
     }
 

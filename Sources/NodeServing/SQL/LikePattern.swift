@@ -1,4 +1,4 @@
-/// A pattern of LIKE: `%` stands for any text, `_` for one character; letters match in either case.
+/// A pattern of LIKE: `%` stands for any text, `_` for one character.
 struct LikePattern {
     static let maxCharacters = 1024
     /// The cost of one comparison, as a part of ``SQLLimits/maxWorkBytes``.
@@ -11,10 +11,11 @@ struct LikePattern {
     }
 
     private let parts: [Part]
+    private let ignoresCase: Bool
 
     /// Nil for a pattern of more than ``maxCharacters``.
-    init?(_ pattern: String, escape: Character? = "\\") {
-        let scalars = Array(pattern.lowercased().unicodeScalars)
+    init?(_ pattern: String, escape: Character? = "\\", ignoresCase: Bool = true) {
+        let scalars = Array((ignoresCase ? pattern.lowercased() : pattern).unicodeScalars)
         guard scalars.count <= Self.maxCharacters else { return nil }
         let escapeScalar = escape?.lowercased().unicodeScalars.first
         var parts: [Part] = []
@@ -34,6 +35,7 @@ struct LikePattern {
             }
         }
         self.parts = parts
+        self.ignoresCase = ignoresCase
     }
 
     /// - Parameters:
@@ -41,7 +43,7 @@ struct LikePattern {
     ///   - steps: the number of comparisons that may still be made. It is reduced by those that were made.
     /// - Returns: nil if there were too few steps.
     func matches(_ text: String, steps: inout Int) -> Bool? {
-        let scalars = Array(text.lowercased().unicodeScalars)
+        let scalars = Array((ignoresCase ? text.lowercased() : text).unicodeScalars)
         var part = 0
         var scalar = 0
         // Where the last `%` stands, and the text position from which it is tried again.

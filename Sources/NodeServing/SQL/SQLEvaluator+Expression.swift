@@ -31,8 +31,8 @@ extension SQLEvaluator {
         }
     }
 
-    mutating func matches(_ text: String, _ pattern: String, _ escape: Character?) throws(SQLError) -> Bool {
-        guard let pattern = LikePattern(pattern, escape: escape) else {
+    mutating func matches(_ text: String, _ pattern: String, _ escape: Character?, ignoresCase: Bool = true) throws(SQLError) -> Bool {
+        guard let pattern = LikePattern(pattern, escape: escape, ignoresCase: ignoresCase) else {
             throw .tooComplex("a LIKE pattern may have \(LikePattern.maxCharacters) characters")
         }
         try charge(text.utf8.count)

@@ -17,7 +17,7 @@ struct SQLEvaluator {
     /// Bytes of text read, compared and made so far; see ``SQLLimits/maxWorkBytes``.
     private var workBytes = 0
 
-    private init(session: SessionVariables, facts: SQLFacts) {
+    init(session: SessionVariables, facts: SQLFacts) {
         self.session = session
         self.facts = facts
     }
@@ -76,7 +76,7 @@ struct SQLEvaluator {
             guard let id = try value(of: expression).unsignedInteger else { throw .unknownThread(0) }
             return .kill(connectionID: id, queryOnly: queryOnly)
         case .use(let database):
-            try session.change(to: database)
+            try session.change(to: database, takesAny: facts.getsDefinitions)
             return .ok
         case .transactionControl: return .ok
         case .evaluate(let expressions):

@@ -31,6 +31,8 @@ struct SQLFacts: Sendable {
     /// The connections of this node.
     var processes: [ProcessFacts] = []
     var connection: ConnectionFacts
+    /// Whether the connection's user may ask for the definitions of the upstream's tables.
+    var getsDefinitions = false
 
     /// Settings of the upstream that readers need to interpret its events; empty until they are known.
     var upstream = UpstreamVariables()

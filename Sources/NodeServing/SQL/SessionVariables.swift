@@ -59,8 +59,10 @@ struct SessionVariables: Hashable, Sendable {
     private static let knownSchemas: Set<String> = ["information_schema", "performance_schema"]
 
     /// USE and COM_INIT_DB.
-    mutating func change(to database: String) throws(SQLError) {
-        guard Self.knownSchemas.contains(database.lowercased()) else {
+    ///
+    /// - Parameter takesAny: whether the user can ask about the upstream's schemas.
+    mutating func change(to database: String, takesAny: Bool) throws(SQLError) {
+        guard takesAny || Self.knownSchemas.contains(database.lowercased()) else {
             let name = database.prefix(SQLLimits.maxQuotedCharacters)
             throw SQLError(1049, "42000", "Unknown database '\(name)'; this is a Kingbus binlog server, which has no databases")
         }

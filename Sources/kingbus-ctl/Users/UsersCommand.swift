@@ -12,7 +12,7 @@ struct UsersCommand: AsyncParsableCommand {
               kingbus-ctl users add cdc
               kingbus-ctl users passwd repl --password-file new.txt --keep-old 1d
             """,
-        subcommands: [List.self, Add.self, Passwd.self, Remove.self]
+        subcommands: [List.self, Add.self, Passwd.self, Definitions.self, Remove.self]
     )
 
     struct List: CtlCommand {
@@ -37,6 +37,7 @@ struct UsersCommand: AsyncParsableCommand {
                 EXAMPLES
                   kingbus-ctl users add cdc
                   kingbus-ctl users add cdc --password-file cdc.txt
+                  kingbus-ctl users add canal --definitions
                 """
         )
 
@@ -46,12 +47,18 @@ struct UsersCommand: AsyncParsableCommand {
         @Argument(help: "The user's name.")
         var name: String
 
+        @Flag(help: "Let the user ask for the definitions of tables, as canal and go-mysql do. See users definitions.")
+        var definitions = false
+
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let answer = try await client.post("/v1/users", UserAddition(name: name, password: try newPassword.read(for: name, warn: warn)))
+            var addition = UserAddition(name: name, password: try newPassword.read(for: name, warn: warn))
+            if definitions { addition.definitions = true }
+            let answer = try await client.post("/v1/users", addition)
             try print(answer) { () throws(ClusterError) in
                 let isFirst = try answer.decoded(UsersAnswer.self).users.count == 1
                 return "user \(name) added\n" + (isFirst ? "it is the only user: nobody else can log in any more\n" : "")
             }
+            if let warning = try answer.decoded(UsersAnswer.self).warning { warn(warning) }
             return .success
         }
     }
@@ -89,6 +96,40 @@ struct UsersCommand: AsyncParsableCommand {
                 let end = try answer.decoded(UsersAnswer.self).users.first { $0.name == name }?.oldPasswordUntil
                 return "password of \(name) set; \(end.map { "the old one works until \($0)" } ?? "no older one works")\n"
             }
+            return .success
+        }
+    }
+
+    struct Definitions: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Decides whether a user may ask for the definitions of tables.",
+            discussion: """
+                Nodes pass this user's SHOW DATABASES, SHOW TABLES, SHOW CREATE TABLE, SHOW COLUMNS, DESCRIBE and SHOW INDEX to the upstream. \
+                They never read rows there. The change applies at once, also to open connections.
+
+                The command warns if the upstream's user lacks a privilege for these statements.
+
+                EXAMPLES
+                  kingbus-ctl users definitions canal on
+                  kingbus-ctl users definitions canal off
+                """
+        )
+
+        enum Switch: String, ExpressibleByArgument, CaseIterable { case on, off }
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The user.", completion: .custom(NameCompletion.users))
+        var name: String
+
+        @Argument(help: "on or off.")
+        var state: Switch
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let path = "/v1/users/\(AdminClient.encoded(pathPart: name))/definitions"
+            let answer = try await client.put(path, DefinitionsChange(enabled: state == .on))
+            try print(answer) { "definitions are \(state) for \(name)\n" }
+            if let warning = try answer.decoded(UsersAnswer.self).warning { warn(warning) }
             return .success
         }
     }
@@ -132,8 +173,12 @@ extension UsersAnswer {
 
                 """
         }
-        var table = Table(["USER", "REPLICAS", "OLD PASSWORD UNTIL"])
-        for user in users { table.add([user.name, "\(user.replicas)", user.oldPasswordUntil ?? Wording.absent]) }
+        let showsDefinitions = users.contains { $0.definitions == true }
+        var table = Table(["USER", "REPLICAS", "OLD PASSWORD UNTIL"] + (showsDefinitions ? ["DEFINITIONS"] : []))
+        for user in users {
+            let definitions = showsDefinitions ? [user.definitions == true ? "on" : "off"] : []
+            table.add([user.name, "\(user.replicas)", user.oldPasswordUntil ?? Wording.absent] + definitions)
+        }
         return table.text
     }
 }

@@ -236,6 +236,9 @@ final class Node: AdminBackend, Sendable {
                 host: host, port: port, isRunning: status.state == .running, isConnecting: status.state == .connecting,
                 error: status.reason ?? "", secondsBehind: status.lagSeconds.flatMap { $0 >= 0 && $0 < 1e15 ? UInt64($0) : nil })
         }
+        mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
+            try DefinitionSource(committed.snapshot.state.settings, isRead: clusterView().upstream.state == .running, sealer)
+        }
         let firstSettings = committed.snapshot.state.settings
         consensus.loop.execute { [configuration, handlers] in
             self.leadership.updateMayVote()

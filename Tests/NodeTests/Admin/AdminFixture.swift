@@ -167,6 +167,11 @@ final class AdminFixture: AdminBackend {
         return AdminSamples.users
     }
 
+    func setDefinitions(of name: String, _ change: DefinitionsChange) -> UsersAnswer {
+        note("set the definitions of \(name) to \(change.enabled)")
+        return AdminSamples.users
+    }
+
     func removeUser(_ name: String) -> UsersAnswer {
         note("remove the user \(name)")
         return AdminSamples.users

@@ -29,7 +29,7 @@ import Testing
                 "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote", "post /v1/purge",
                 "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
                 "post /v1/upstream/start", "post /v1/upstream/stop", "post /v1/upstream/switch", "post /v1/users", "put /v1/failover",
-                "put /v1/retention", "put /v1/upstream", "put /v1/users",
+                "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",
             ])
         for operation in operations {
             let parts = operation.split(separator: " ").map(String.init)

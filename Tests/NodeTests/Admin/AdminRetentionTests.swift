@@ -57,8 +57,8 @@ import Testing
         let fixture = AdminFixture()
         #expect(
             try await fixture.ask(.get, "/v1/users").text == """
-                {"users":[{"name":"repl","old_password_until":"2026-01-31T10:20:30Z","replicas":2},\
-                {"name":"cdc","old_password_until":null,"replicas":0}]}
+                {"users":[{"definitions":false,"name":"repl","old_password_until":"2026-01-31T10:20:30Z","replicas":2},\
+                {"definitions":true,"name":"cdc","old_password_until":null,"replicas":0}],"warning":"w"}
 
                 """)
         for (method, body) in [
@@ -70,10 +70,12 @@ import Testing
         }
         // Without a body, it needs no type.
         #expect(try await fixture.ask(.delete, "/v1/users/c%2Fd").status == 200)
+        #expect(try await fixture.change(.put, "/v1/users/c%2Fd/definitions", #"{"enabled":true}"#).status == 200)
+        #expect(try await fixture.change(.put, "/v1/users/cdc/definitions", "{}").status == 400)
         #expect(
             fixture.changed == [
                 "add the user cdc with p", "set cdc to q", "set cdc to r, keep the old one for 86400 s", "remove the user c/d",
-                "remove the user c/d",
+                "remove the user c/d", "set the definitions of c/d to true",
             ])
         let failure = try await fixture.change(.put, "/v1/users", #"{"name":"cdc","password":5}"#).failure
         #expect(failure == #"400 bad_request: "password" must be a string"#)

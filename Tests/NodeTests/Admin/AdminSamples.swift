@@ -34,10 +34,14 @@ enum AdminSamples {
             name: "cdc", state: .held, connected: true, holdBytes: 77, neededIndex: 21, behindBytes: 4096, expandCompressed: false)
     ])
 
-    static let users = UsersAnswer(users: [
-        UserStatus(name: "repl", oldPasswordUntil: "2026-01-31T10:20:30Z", replicas: 2),
-        UserStatus(name: "cdc", oldPasswordUntil: nil, replicas: 0),
-    ])
+    static let users = {
+        var answer = UsersAnswer(users: [
+            UserStatus(name: "repl", oldPasswordUntil: "2026-01-31T10:20:30Z", replicas: 2),
+            UserStatus(name: "cdc", oldPasswordUntil: nil, replicas: 0),
+        ])
+        (answer.users[0].definitions, answer.users[1].definitions, answer.warning) = (false, true, "w")
+        return answer
+    }()
 
     static let members = MembersAnswer(members: status.members, featureLevel: 1)
 

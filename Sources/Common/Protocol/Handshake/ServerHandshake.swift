@@ -123,7 +123,7 @@ public struct ServerHandshake: Sendable {
     private var greetingPlugin: AuthPlugin { configuration.requiredPlugin ?? .cachingSHA2 }
 
     private var offeredCapabilities: CapabilityFlags {
-        let offered = CapabilityFlags.supported.union(.compression)
+        let offered = CapabilityFlags.supported.union([.compression, .multiStatements, .multiResults])
         return configuration.offersTLS && !isSecure ? offered.union(.ssl) : offered
     }
 

@@ -50,8 +50,8 @@ public struct CapabilityFlags: OptionSet, Hashable, Sendable {
     public static let queryAttributes = CapabilityFlags(rawValue: 1 << 27)
 
     /// The capabilities that Kingbus sets, as a client and as a server. A client sets ``connectWithDatabase`` only if it names a database.
-    /// Session tracking, several statements in one query, and query attributes are not among them, so no peer uses them in a connection
-    /// with Kingbus.
+    /// Session tracking and query attributes are not among them, so no peer uses them in a connection with Kingbus. Only a server adds
+    /// ``multiStatements``: an upstream never runs a second statement in a query of Kingbus.
     public static let supported: CapabilityFlags = [
         .longPassword, .longFlag, .connectWithDatabase, .protocol41, .transactions, .secureConnection, .pluginAuth,
         .connectAttributes, .pluginAuthLengthEncoded, .deprecateEOF,

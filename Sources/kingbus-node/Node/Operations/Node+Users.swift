@@ -4,6 +4,7 @@ import HTTPTypes
 import NodeAdmin
 import NodeBase
 import NodeConsensus
+import NodeServing
 
 /// Users of the MySQL port.
 extension Node {
@@ -13,15 +14,31 @@ extension Node {
         return UsersAnswer(
             users: committed.snapshot.state.settings.users.map { user in
                 let end = user.oldPassword.flatMap { now < $0.end ? $0.end : nil }
-                return UserStatus(
+                var status = UserStatus(
                     name: user.name, oldPasswordUntil: end.map(UnixTime.text), replicas: UInt64(readers.count { $0.user == user.name }))
+                status.definitions = user.getsDefinitions
+                return status
             })
     }
 
     func addUser(_ addition: UserAddition) async throws(AdminError) -> UsersAnswer {
         let verifier = try PasswordVerifier(new: addition.password)
-        try await proposer.change { [sealer] in try $0.addUser(addition.name, verifier, sealer) }
-        return usersAnswer()
+        try await proposer.change { [sealer] settings in
+            try settings.addUser(addition.name, verifier, sealer)
+            if let isEnabled = addition.definitions { try settings.setDefinitions(of: addition.name, to: isEnabled) }
+        }
+        return await usersAnswer(checksGrants: addition.definitions == true)
+    }
+
+    func setDefinitions(of name: String, _ change: DefinitionsChange) async throws(AdminError) -> UsersAnswer {
+        try await proposer.change { try $0.setDefinitions(of: name, to: change.enabled) }
+        return await usersAnswer(checksGrants: change.enabled)
+    }
+
+    private func usersAnswer(checksGrants: Bool) async -> UsersAnswer {
+        var answer = usersAnswer()
+        if checksGrants { answer.warning = await mysql.definitions.missingGrants() }
+        return answer
     }
 
     func changePassword(_ change: PasswordChange) async throws(AdminError) -> UsersAnswer {
@@ -87,11 +104,7 @@ extension ClusterSettings {
     mutating func setPassword(
         of name: String, to password: PasswordVerifier, keepingOldFor keptSeconds: UInt64, at now: UInt64, _ sealer: Sealer
     ) throws {
-        guard let index = users.firstIndex(where: { $0.name == name }) else {
-            throw AdminError(
-                .notFound, code: "unknown_user", message: "there is no user '\(name)'",
-                hint: "Add it with kingbus-ctl users add \(name).")
-        }
+        let index = try index(ofUser: name)
         var user = users[index]
         var old = user.oldPassword.flatMap { now < $0.end ? $0.sealedVerifier : nil }
         let current = try? sealer.openVerifier(user.sealedVerifier, of: name)
@@ -102,6 +115,20 @@ extension ClusterSettings {
         }
         user.oldPassword = keptSeconds == 0 ? nil : old.map { User.OldPassword(sealedVerifier: $0, end: now + keptSeconds) }
         users[index] = user
+    }
+
+    /// - Throws: 404 if there is no such user.
+    mutating func setDefinitions(of name: String, to isEnabled: Bool) throws {
+        users[try index(ofUser: name)].getsDefinitions = isEnabled
+    }
+
+    private func index(ofUser name: String) throws -> Int {
+        guard let index = users.firstIndex(where: { $0.name == name }) else {
+            throw AdminError(
+                .notFound, code: "unknown_user", message: "there is no user '\(name)'",
+                hint: "Add it with kingbus-ctl users add \(name).")
+        }
+        return index
     }
 
     /// - Throws: 409 if it is the last user. Without users, nodes that listen on 127.0.0.1 would accept every password, and others none.

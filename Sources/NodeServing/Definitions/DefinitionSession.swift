@@ -1,0 +1,74 @@
+import Common
+import MySQLClient
+
+/// A connection to the upstream for questions about definitions. One thread uses it, and waits for the answers.
+struct DefinitionSession {
+    /// The largest answer, such as the list of the tables of a database.
+    static let maxAnswerBytes = 16 << 20
+    /// Shorter than ``Definitions/answerTimeout``. A statement that waits for a lock would otherwise stay at the server after the node has
+    /// given up, and each new attempt would take another connection.
+    private static let lockWaitSeconds = 8
+
+    let source: DefinitionSource
+    private let connection: MySQLConnection
+    private let grants: Grants
+
+    /// Logs in.
+    ///
+    /// - Throws: ``ClientError``, with the code `unsupported` if another server answers at the address.
+    init(to source: DefinitionSource, until deadline: MonotonicTime) throws(ClientError) {
+        var options = MySQLConnection.Options()
+        options.connectTimeoutMilliseconds = deadline.millisecondsLeft
+        options.answerTimeoutMilliseconds = deadline.millisecondsLeft
+        options.maxResultBytes = Self.maxAnswerBytes
+        options.programName = "kingbus-node"
+        self.source = source
+        connection = try MySQLConnection(to: source.url, password: source.password, options: options)
+        // The server's defaults and init_connect can set anything, and the quoting of names relies on the character set. sql_mode stays, so
+        // that the answers have the quotes that the server's other clients get.
+        try connection.query(
+            "SET NAMES utf8mb4, SESSION autocommit = 1, sql_select_limit = \(UInt64.max), sql_big_selects = 1,"
+                + " lock_wait_timeout = \(Self.lockWaitSeconds)")
+        guard try connection.query("SELECT @@server_uuid").text(row: 0, column: 0) == source.serverUUID else {
+            throw ClientError(.unsupported, at: connection.endpoint, "it is not the server that wrote the log's last events")
+        }
+        grants = try Grants(of: connection)
+    }
+
+    /// The upstream's rows or its error.
+    ///
+    /// - Throws: ``ClientError`` if there is no answer. The session cannot be used any more.
+    func ask(_ subject: SQLDefinitionQuery.Subject, until deadline: MonotonicTime) throws(ClientError) -> Result<ResultSet, ErrorPacket> {
+        // For such a user, the server has no tables. Tools would take that for the truth, and skip all rows.
+        guard grants.hasAnywhere("SELECT") || grants.hasAnywhere("REFERENCES") else {
+            return .failure(ErrorPacket(.specificAccessDenied, "Access denied; this is a Kingbus binlog server: \(missingGrants ?? "")"))
+        }
+        connection.answerTimeoutMilliseconds = deadline.millisecondsLeft
+        switch try connection.answer(to: subject.statement) {
+        case .rows(let result): return .success(result)
+        case .refused(let error): return .failure(error)
+        case .ok: throw ClientError(.malformed, at: connection.endpoint, "its answer has no columns")
+        }
+    }
+
+    /// What the user cannot see, and the statement that corrects it; nil if nothing is missing.
+    var missingGrants: String? {
+        guard let select = grants.statementToSeeAllTables else { return nil }
+        let user = "the user at \(connection.endpoint)"
+        guard !grants.has("SELECT") else { return "\(user) cannot see every database; run there: \(select)" }
+        // Servers refuse SHOW CREATE TABLE in performance_schema to a user with REFERENCES.
+        let enough = "is enough for canal if its black list has performance_schema"
+        guard let references = grants.statement(for: ["REFERENCES"]) else {
+            return "\(user) has REFERENCES, which \(enough); for go-mysql, run there: \(select)"
+        }
+        return "\(user) cannot see every table; run there: \(select); \(references) \(enough)"
+    }
+}
+
+extension MonotonicTime {
+    /// At least 1.
+    fileprivate var millisecondsLeft: UInt64 {
+        let now = MonotonicTime.now
+        return now < self ? UInt64(seconds(since: now) * 1000) + 1 : 1
+    }
+}

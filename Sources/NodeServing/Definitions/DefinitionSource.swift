@@ -1,0 +1,41 @@
+import Common
+import NodeBase
+
+/// The server that is asked for the definitions of tables: the one that wrote the log's last events. Every node finds it in the cluster's
+/// settings.
+package struct DefinitionSource: Equatable, Sendable {
+    /// Why no server can be asked, as a phrase.
+    package struct Absence: Error {
+        let reason: String
+    }
+
+    let url: MySQLURL
+    /// Another server at the same address may have other tables.
+    let serverUUID: String
+    private let isRead: Bool
+    private let sealedPassword: [UInt8]
+    let password: SecretBytes
+
+    /// - Parameter isRead: whether the leader reads from the upstream now. If that changes, the source is another one, and is tried at once.
+    package init(_ settings: ClusterSettings, isRead: Bool, _ sealer: Sealer) throws(Absence) {
+        let upstream = settings.upstream
+        guard !upstream.urls.isEmpty, let url = try? MySQLURL(parsing: upstream.urls[upstream.candidate ?? 0]),
+            let serverUUID = upstream.facts["server_uuid"]
+        else { throw Absence(reason: "the cluster has not read from an upstream yet") }
+        // Such a server may have run DDL that the log will never have.
+        guard ![.closed, .chosen].contains(settings.failover.primary?.step) else { throw Absence(reason: "the primary is being replaced") }
+        guard !upstream.blocks.contains(where: { $0.serverUUID == serverUUID }) else { throw Absence(reason: "the upstream is barred") }
+        sealedPassword = upstream.sealedPassword
+        guard let password = sealedPassword.isEmpty ? [] : try? sealer.open(sealedPassword, label: Sealer.serverPasswordLabel) else {
+            throw Absence(reason: "the upstream's password cannot be decrypted")
+        }
+        self.url = url
+        self.serverUUID = serverUUID
+        self.isRead = isRead
+        self.password = SecretBytes(password)
+    }
+
+    package static func == (left: Self, right: Self) -> Bool {
+        (left.url, left.serverUUID, left.isRead, left.sealedPassword) == (right.url, right.serverUUID, right.isRead, right.sealedPassword)
+    }
+}
