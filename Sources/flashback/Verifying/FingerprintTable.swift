@@ -13,7 +13,7 @@ struct FingerprintTable: ~Copyable {
         var mention: UInt64 = 0
         /// The number of equal rows that are added if the changes that were read are undone. It is negative if rows are removed.
         var balance: Int32 = 0
-        /// How many equal rows must exist now. ``UndoneOutput`` counts the mentions here that are still to come.
+        /// How many equal rows must exist now. ``UndoneCheck`` counts the mentions here that are still to come.
         var need: Int32 = 0
     }
 

@@ -17,6 +17,11 @@ extension Undo {
         _ plan: Plan, on target: Target, isUndone: Bool, report: @escaping (String) -> Void, logLine: (LogLevel, String) -> Void
     ) throws(ToolError) -> (obstacles: [String], isUndecided: Bool) {
         let survey = try survey(plan)
+        guard !isUndone || survey.transactionCount > 0 else {
+            throw ToolError(
+                .usage, file: "--undone", "no row change is selected, so nothing shows that rows are as they were",
+                hint: "use the inputs and filters with which the changes were undone")
+        }
         let nameless = survey.namelessTables.sorted().map {
             "the columns of \($0.quoted) have no names in the binlog, or other names there"
         }
@@ -25,22 +30,22 @@ extension Undo {
         guard tables.obstacles.isEmpty else { return (tables.obstacles, false) }
         let verification = try Verification(survey, folder: temporaryFolder)
         if isUndone {
-            try walk(plan, UndoneOutput(verification, survey, proof: nil) { _ in })
+            try walk(plan, CheckOutput(UndoneCheck(verification: verification, proof: nil) { _ in }, verification))
         } else {
-            try walk(plan, DemandOutput(verification))
+            try walk(plan, CheckOutput(DemandCheck(verification: verification), verification))
         }
         try target.query("COMMIT")
         try target.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         try target.query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
         if isUndone {
-            let output = UndoneOutput(verification, survey, proof: RowProof(target)) { difference throws(ToolError) in
+            let check = UndoneCheck(verification: verification, proof: RowProof(target)) { difference throws(ToolError) in
                 if difference.isUncertain { verification.uncertainCount += 1 } else { verification.conflictCount += 1 }
                 TerminalLine.clear()
                 report(try difference.place?.prefixing(difference.text) ?? difference.text)
             }
-            try walk(plan, output)
+            try walk(plan, CheckOutput(check, verification, showing: survey))
         } else {
-            try walk(plan, VerifyOutput(target, verification, survey, logLine: report))
+            try walk(plan, CheckOutput(ChangedCheck(target, verification, logLine: report), verification, showing: survey))
         }
         try target.query("ROLLBACK")
         logLine(

@@ -60,33 +60,12 @@ final class Verification {
 }
 
 /// Finds how many equal rows there must be in tables without a key.
-struct DemandOutput: ReversedOutput, ~Copyable {
-    private let verification: Verification
-    private var tables = UndoTableCache(comparesAll: true)
-    private var failure: ToolError?
+struct DemandCheck: RowCheck {
+    let verification: Verification
 
-    init(_ verification: Verification) { self.verification = verification }
-
-    mutating func enter(_ format: FileFormat) { tables.removeAll() }
-    mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
-
-    mutating func makeRoom() throws(ToolError) {
-        if let failure { throw failure }
+    func take(_ row: borrowing RowReader, _ table: UndoTable, at place: EventPlace?) throws(ToolError) {
+        if !table.isFoundByKey { try verification.demand(row, table) }
     }
 
-    mutating func undo(
-        _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
-    ) throws(CodecError) {
-        let table = tables.table(plan)
-        guard !table.isFoundByKey else { return }
-        try verification.rows.forEach(of: event, plan) { row in
-            guard failure == nil else { return }
-            do throws(ToolError) { try verification.demand(row, table) } catch { failure = error }
-        }
-    }
-
-    mutating func endStatement() {}
-    mutating func endTransaction() {}
-    mutating func finish() throws(ToolError) { try makeRoom() }
+    func finish() {}
 }

@@ -5,61 +5,15 @@ import ToolArguments
 ///
 /// It takes two passes over the changes. The first one counts how often each key is mentioned, so that the second one knows the first
 /// change of a row: the last mention. For rows without a key, it counts how many equal rows the undoing adds or removes.
-struct UndoneOutput: ReversedOutput, ~Copyable {
-    private let verification: Verification
+struct UndoneCheck: RowCheck {
+    let verification: Verification
     /// Nil in the first pass.
-    private let proof: RowProof?
-    private let survey: Survey
-    private let report: (RowProof.Difference) throws(ToolError) -> Void
-    private var line = ProgressLine()
-    private var tables = UndoTableCache(comparesAll: true)
-    private var failure: ToolError?
-    private var place: EventPlace?
-    private var rowCount: UInt64 = 0
+    let proof: RowProof?
+    let report: (RowProof.Difference) throws(ToolError) -> Void
 
-    /// - Parameter proof: Nil for the first pass.
-    init(
-        _ verification: Verification, _ survey: Survey, proof: RowProof?, report: @escaping (RowProof.Difference) throws(ToolError) -> Void
-    ) {
-        self.verification = verification
-        self.survey = survey
-        self.proof = proof
-        self.report = report
-    }
+    func finish() throws(ToolError) { try compare() }
 
-    mutating func enter(_ format: FileFormat) { tables.removeAll() }
-    mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
-    mutating func move(to place: EventPlace) { self.place = place }
-    mutating func endStatement() {}
-    mutating func endTransaction() {}
-
-    mutating func makeRoom() throws(ToolError) {
-        if let failure { throw failure }
-        guard proof != nil else { return }
-        line.show(
-            "\(rowCount) of \(survey.rowCount) rows, \(verification.conflictCount) differ", done: rowCount,
-            left: survey.rowCount - min(rowCount, survey.rowCount), "rows")
-    }
-
-    mutating func finish() throws(ToolError) {
-        if let failure { throw failure }
-        try compare()
-        TerminalLine.clear()
-    }
-
-    mutating func undo(
-        _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
-    ) throws(CodecError) {
-        let table = tables.table(plan)
-        try verification.rows.forEach(of: event, plan) { row in
-            guard failure == nil else { return }
-            rowCount += 1
-            do throws(ToolError) { try take(row, table) } catch { failure = error }
-        }
-    }
-
-    private func take(_ row: borrowing RowReader, _ table: UndoTable) throws(ToolError) {
+    func take(_ row: borrowing RowReader, _ table: UndoTable, at place: EventPlace?) throws(ToolError) {
         let old = row.event.hasBefore ? fingerprint(of: row, table, before: true) : nil
         let new = row.event.hasAfter ? fingerprint(of: row, table, before: false) : nil
         guard let proof else {

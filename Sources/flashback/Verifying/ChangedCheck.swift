@@ -5,20 +5,15 @@ import ToolArguments
 /// Compares the current rows on a server with what the last change of each left, and reports the differences.
 ///
 /// It only reads. All queries use one snapshot.
-struct VerifyOutput: ReversedOutput, ~Copyable {
+struct ChangedCheck: RowCheck, ~Copyable {
     /// Memory that is kept for the next batch, or the next statement.
     private static let keptBytes = 1 << 20
 
     private let target: Target
     private let verification: Verification
-    private let survey: Survey
     private let logLine: (String) -> Void
-    private var line = ProgressLine()
 
-    private var failure: ToolError?
-    private var rowCount: UInt64 = 0
     private var place: EventPlace?
-    private var tables = UndoTableCache(comparesAll: true)
     private var writer = ValueWriter()
     private var statement = ByteSink(capacity: 1 << 12)
     private var batch = StatementBatch()
@@ -45,48 +40,18 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
     }
 
     /// - Parameter logLine: Takes a line for each conflict.
-    init(_ target: Target, _ verification: Verification, _ survey: Survey, logLine: @escaping (String) -> Void) {
+    init(_ target: Target, _ verification: Verification, logLine: @escaping (String) -> Void) {
         self.target = target
         self.verification = verification
-        self.survey = survey
         self.logLine = logLine
     }
 
-    // MARK: - Events
-
-    mutating func enter(_ format: FileFormat) { tables.removeAll() }
-    mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
-    mutating func move(to place: EventPlace) { self.place = place }
-
-    mutating func makeRoom() throws(ToolError) {
-        if let failure { throw failure }
-        line.show(
-            "\(rowCount) of \(survey.rowCount) rows, \(verification.conflictCount) conflicts", done: rowCount,
-            left: survey.rowCount - min(rowCount, survey.rowCount), "rows")
+    mutating func take(_ row: borrowing RowReader, _ table: UndoTable, at place: EventPlace?) throws(ToolError) {
+        self.place = place
+        if table.isFoundByKey { try ask(keyed: row, table) } else { try ask(keyless: row, table) }
     }
 
-    mutating func endStatement() {}
-    mutating func endTransaction() {}
-
-    mutating func finish() throws(ToolError) {
-        flush()
-        TerminalLine.clear()
-        if let failure { throw failure }
-    }
-
-    mutating func undo(
-        _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
-    ) throws(CodecError) {
-        let table = tables.table(plan)
-        try verification.rows.forEach(of: event, plan) { row in
-            guard failure == nil else { return }
-            rowCount += 1
-            do throws(ToolError) {
-                if table.isFoundByKey { try ask(keyed: row, table) } else { try ask(keyless: row, table) }
-            } catch { failure = error }
-        }
-    }
+    mutating func finish() throws(ToolError) { try flush() }
 
     // MARK: - Queries
 
@@ -99,7 +64,7 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
             appendSource(table)
             SQLOutput.writeCondition(
                 on: table.conditionColumns, table.conditionLabels, isFirst: true, row, table, &writer, into: &statement)
-            end(.same, row, table, before: false)
+            try end(.same, row, table, before: false)
         }
         if let old, old != new, let mention = try verification.mention(old) {
             begin("SELECT ")
@@ -115,7 +80,7 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
             SQLOutput.writeCondition(
                 on: table.conditionColumns, table.conditionLabels, isFirst: true, before: true, row, table, &writer, into: &statement)
             let key = spelled.isEmpty ? [] : Fingerprints.keyValues(of: row, table, before: true)
-            end(.free(mention: mention, key: key), row, table, before: true)
+            try end(.free(mention: mention, key: key), row, table, before: true)
         }
     }
 
@@ -127,7 +92,7 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
         statement.append(" LIMIT ")
         statement.append(decimal: Int64(need))
         statement.append(") AS found")
-        end(.count(need), row, table, before: false)
+        try end(.count(need), row, table, before: false)
     }
 
     private mutating func begin(_ text: StaticString) {
@@ -143,28 +108,25 @@ struct VerifyOutput: ReversedOutput, ~Copyable {
         statement.append(" WHERE ")
     }
 
-    private mutating func end(_ kind: Question.Kind, _ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool) {
+    private mutating func end(_ kind: Question.Kind, _ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool)
+        throws(ToolError)
+    {
         let start = rowTexts.count
         table.describe(row, before: isBefore, &writer, into: &rowTexts)
-        guard statement.count <= target.maxStatementBytes else {
-            failure = target.statementIsTooLong(statement.count)
-            return
-        }
+        guard statement.count <= target.maxStatementBytes else { throw target.statementIsTooLong(statement.count) }
         batch.append(UnsafeRawBufferPointer(rebasing: statement.unsafeBytes[...]).bytes)
         asked.append(Question(kind: kind, table: table, place: place, rowText: start..<rowTexts.count))
         verification.comparedCount += 1
-        if batch.isFull { flush() }
+        if batch.isFull { try flush() }
     }
 
     // MARK: - Answers
 
-    private mutating func flush() {
-        guard failure == nil, !batch.isEmpty else { return }
+    private mutating func flush() throws(ToolError) {
+        guard !batch.isEmpty else { return }
         var answers: [MySQLConnection.Answer] = []
-        do throws(ToolError) {
-            try target.run(batch) { answers.append($1) }
-            for (question, answer) in zip(asked, answers) { try look(at: answer, to: question) }
-        } catch { failure = error }
+        try target.run(batch) { answers.append($1) }
+        for (question, answer) in zip(asked, answers) { try look(at: answer, to: question) }
         batch.removeAll(keeping: Self.keptBytes)
         asked.removeAll(keepingCapacity: true)
         rowTexts.removeAll(keeping: Self.keptBytes)
