@@ -128,21 +128,32 @@ public final class MySQLConnection {
     /// - Parameter take: gets the index of a statement in the batch and its answer, in order.
     /// - Throws: ``ClientError`` if an answer does not come. It is then not known whether that statement and the later ones were executed.
     public func run(_ batch: borrowing StatementBatch, _ take: (Int, Answer) -> Void) throws(ClientError) {
+        try run(batch, streamingFrom: .max, takeRow: { _, _ in }, take)
+    }
+
+    /// Like ``run(_:_:)``, but the rows of some answers are not kept in memory.
+    ///
+    /// - Parameters:
+    ///   - first: the index of the first statement whose rows go to `takeRow` while they arrive. Its answer and the later ones have no rows.
+    ///   - takeRow: gets the index of a statement and one row.
+    package func run(
+        _ batch: borrowing StatementBatch, streamingFrom first: Int, takeRow: (Int, [[UInt8]?]) -> Void, _ take: (Int, Answer) -> Void
+    ) throws(ClientError) {
         transmit(batch.packets)
         for (index, sequence) in batch.sequences.enumerated() {
             parser.nextSequence = sequence
-            take(index, try answer())
+            take(index, try answer(isStreamed: index >= first) { takeRow(index, $0) })
         }
     }
 
     /// Waits for the answer to the first statement that has not been answered.
-    private func answer() throws(ClientError) -> Answer {
+    private func answer(isStreamed: Bool = false, takeRow: ([[UInt8]?]) -> Void = { _ in }) throws(ClientError) -> Answer {
         var response = QueryResponse(capabilities: handshake.capabilities, maxResultBytes: options.maxResultBytes)
         let deadline = MonotonicTime.inMilliseconds(answerTimeoutMilliseconds)
         while true {
             let payload = try nextPayload(until: deadline)
             switch response.receive(payload.span.bytes) {
-            case .wait: continue
+            case .wait: if isStreamed, let row = response.takeRow() { takeRow(row) }
             case .ok(let packet): return .ok(packet)
             case .rows(let result): return .rows(result)
             case .error(let packet): return .refused(packet)

@@ -24,6 +24,9 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private var line = ProgressLine()
     /// Whether the session is in an XA transaction, which the caller ends. This needs a run without ``progress``.
     var isInXA = false
+    /// The tables of the ``Rehearsal``, and whether this is the rehearsal or the run after it.
+    var rehearsal = Rehearsal()
+    var isRehearsing = false
 
     /// The reason why the work ends.
     private var failure: ToolError?
@@ -33,6 +36,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private var isInTransaction = false
     private var isOpen = false
     private var place: EventPlace?
+    /// Whether the rehearsal has proved the rows of the current event.
+    private var isProved = false
     /// Nil if it is not known.
     private var checksForeignKeys: Bool? = false
     private var foreignKeys: ForeignKeyChecks
@@ -137,8 +142,9 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     ) throws(CodecError) {
         guard failure == nil else { return }
         if !isInTransaction { beginTransaction() }
-        let isSkipped = number <= undoneBefore
         let table = known.table(plan)
+        let isSkipped = number <= undoneBefore || isRehearsing && !rehearsal.covers(table, plan.event)
+        isProved = !isRehearsing && rehearsal.covers(table, plan.event)
         if !isSkipped { prepare(for: table, plan.event) }
         if !isSkipped, let rowEvents, firesTrigger(table, plan.event.action) {
             // A row event sets this variable of the session.
@@ -158,7 +164,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 expect(row, table)
             }
         }
-        if !isSkipped { setForeignKeyChecks(foreignKeys.areMade(for: plan.event)) }
+        if !isSkipped, !isRehearsing { setForeignKeyChecks(foreignKeys.areMade(for: plan.event)) }
         try rows.forEach(of: event, plan) { row in
             rowCount += 1
             if !isSkipped, failure == nil { undo(row, table) }
@@ -215,7 +221,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     /// Adds a row whose change is undone to the proof. Only the last state of a row is proved, because the others may not last until then.
     private mutating func expect(_ row: borrowing RowReader, _ table: UndoTable) {
         if row.event.hasAfter { proof.withdraw(row, table) }
-        if row.event.hasBefore { proof.expect(row, table, at: place) }
+        if row.event.hasBefore, !isProved { proof.expect(row, table, at: place) }
         if proof.isFull || batch.isFull { flush(proves: proof.isFull) }
     }
 
@@ -253,9 +259,10 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
             let queries = proves ? proof.ask(in: &batch) : []
             if !batch.isEmpty {
                 let (sent, proof) = (sent, proof)
-                try target.run(batch) { index, answer in
+                func takeRow(_ index: Int, _ row: [[UInt8]?]) { proof.take(row, to: queries[index - sent.count]) }
+                try target.run(batch, streamingFrom: sent.count, takeRow: takeRow) { index, answer in
                     guard bad == nil else { return }
-                    if index >= sent.count, case .rows(let rows) = answer { return proof.take(rows, to: queries[index - sent.count]) }
+                    if index >= sent.count, case .rows = answer { return }
                     if !answer.isExpected(to: index < sent.count ? sent[index] : Sent(kind: .setting)) { bad = (index, answer) }
                 }
             }

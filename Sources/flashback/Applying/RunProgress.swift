@@ -89,11 +89,11 @@ struct RunProgress {
         return text.count > maxInputsCharacters ? text.prefix(maxInputsCharacters) + "…" : text
     }
 
-    /// Runs that were begun and have not ended, as lines for the user.
+    /// Runs that have undone something and have not ended, as lines for the user.
     static func unfinished(except run: String, on target: Target) throws(ToolError) -> [String] {
         let rows = try target.query(
-            "SELECT run, inputs, undone, transactions, begun_at FROM \(target.progressTable) WHERE undone<transactions AND run<>'\(run)' ORDER BY begun_at"
-        )
+            "SELECT run, inputs, undone, transactions, begun_at FROM \(target.progressTable) WHERE undone>0 AND undone<transactions AND "
+                + "run<>'\(run)' ORDER BY begun_at")
         return rows.rows.indices.map { row in
             let values = (0..<5).map { rows.text(row: row, column: $0) ?? "" }
             return "another run of \(values[4]) UTC (\(values[1])) has undone \(values[2]) of \(values[3]) transactions and has not ended "

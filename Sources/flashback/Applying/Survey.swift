@@ -8,6 +8,8 @@ final class Survey {
     fileprivate(set) var tables: [TableName: Set<String>] = [:]
     /// The statements that undo the changes in each table: INSERT, UPDATE or DELETE.
     fileprivate(set) var statements: [TableName: Set<String>] = [:]
+    /// For each table without a known primary key: the transactions that have deleted rows in it, the number of the last one, and those rows.
+    fileprivate(set) var keylessDeletions: [TableName: (transactions: UInt64, last: UInt64, rows: UInt64)] = [:]
     /// Whether foreign keys may have changed other rows without row events.
     fileprivate(set) var mayHideCascades = false
     /// The tables whose columns have no names.
@@ -49,6 +51,8 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
     private var isUnnamed = false
     private var knownPlan: RowPlan?
     private var knownAction: RowsEvent.Action?
+    /// The name that the table of ``knownPlan`` has today.
+    private var knownName = TableName(database: "", table: "")
     private var digested: [UInt8] = []
 
     init(_ survey: Survey) { self.survey = survey }
@@ -67,6 +71,7 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
         if !isInTransaction { survey.transactionCount += 1 }
         isInTransaction = true
         isUnnamed = true
+        let earlierCount = survey.rowCount
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() { survey.rowCount += 1 }
         let map = plan.plan.table
@@ -79,8 +84,16 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
             if !UndoTable.knowsNames(of: map) { survey.namelessTables.insert(TableName(database: map.database, table: map.table)) }
             // The server has the table as it is today, so its present names are needed.
             let (name, columns) = map.namesToday
+            knownName = name
             survey.tables[name, default: []].formUnion(columns)
             survey.statements[name, default: []].insert(plan.event.action.undoingStatement)
+        }
+        if plan.event.action == .delete, map.primaryKey.isEmpty {
+            var deleted = survey.keylessDeletions[knownName] ?? (transactions: 0, last: 0, rows: 0)
+            if deleted.last != survey.transactionCount { deleted.transactions += 1 }
+            survey.keylessDeletions[knownName] = (
+                deleted.transactions, survey.transactionCount, deleted.rows + survey.rowCount - earlierCount
+            )
         }
         beginPart(.rows)
         digested.append(littleEndian: header.timestamp)

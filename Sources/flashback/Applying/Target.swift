@@ -128,6 +128,16 @@ final class Target {
         do { try connection.run(batch, take) } catch { throw Self.error(error) }
     }
 
+    /// Executes statements, and does not keep the rows of the later answers in memory.
+    ///
+    /// - Parameter first: The index of the first statement whose rows go to `takeRow`.
+    func run(
+        _ batch: borrowing StatementBatch, streamingFrom first: Int, takeRow: (Int, [[UInt8]?]) -> Void,
+        _ take: (Int, MySQLConnection.Answer) -> Void
+    ) throws(ToolError) {
+        do { try connection.run(batch, streamingFrom: first, takeRow: takeRow, take) } catch { throw Self.error(error) }
+    }
+
     /// The error for a statement that the server refused.
     func error(_ packet: ErrorPacket) -> ToolError {
         lastRefusal = packet.code

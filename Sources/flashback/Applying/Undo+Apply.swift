@@ -45,7 +45,15 @@ extension Undo {
             }
         }
         var progress: RunProgress?
+        var rehearsal = Rehearsal()
         if !isDryRun {
+            rehearsal = try Rehearsal(survey, on: target)
+            if !rehearsal.isEmpty {
+                var output = ApplyOutput(target, tables, survey, keepsLaterRows: false, progress: nil, undoneBefore: undone)
+                output.rehearsal = rehearsal
+                output.isRehearsing = true
+                try walk(plan, output)
+            }
             progress = RunProgress(run: survey.run, on: target)
             if known == nil {
                 progress = try RunProgress.begin(
@@ -55,7 +63,9 @@ extension Undo {
             // Ends the transaction of the queries. The next statement begins the first transaction to undo.
             try target.query("COMMIT")
         }
-        try walk(plan, ApplyOutput(target, tables, survey, keepsLaterRows: plan.keepsLaterRows, progress: progress, undoneBefore: undone))
+        var output = ApplyOutput(target, tables, survey, keepsLaterRows: plan.keepsLaterRows, progress: progress, undoneBefore: undone)
+        output.rehearsal = rehearsal
+        try walk(plan, output)
         let count = survey.transactionCount - undone
         logLine(
             .notice,

@@ -14,6 +14,8 @@ final class ExpectedRows {
         fileprivate(set) var place: EventPlace?
         /// How many equal rows the last query has found.
         fileprivate(set) var foundCount = 0
+        /// The number of that query. Another query may select the row, too, and it must be counted only once.
+        fileprivate var query = 0
         /// The values of a row that was found with the same identity, but is not equal.
         fileprivate var other: [UInt8]?
 
@@ -26,6 +28,9 @@ final class ExpectedRows {
     /// A longer literal does not help to select rows without a key, and would only make the query long.
     private static let maxLiteralBytes = 1 << 10
 
+    /// If so many rows have different values in a column, it selects few other rows.
+    private static let sampledRows = 64
+
     let table: ProofTable
     private(set) var rows: [Row] = []
     private var values = ByteSink(capacity: 1 << 10)
@@ -35,6 +40,7 @@ final class ExpectedRows {
     /// The rows by a hash of their identities.
     private var places: [Int: Int] = [:]
     private var writer = ValueWriter()
+    private var queryCount = 0
 
     init(_ table: ProofTable) { self.table = table }
 
@@ -166,9 +172,30 @@ final class ExpectedRows {
     }
 
     /// Appends a query that selects at least these rows, if they exist.
-    func appendQuery(for chosen: [Int], into sink: inout ByteSink) {
+    ///
+    /// - Returns: The number of the query, for ``take(_:ofQuery:)``.
+    func appendQuery(for chosen: [Int], into sink: inout ByteSink) -> Int {
+        queryCount += 1
+        for row in chosen { (rows[row].query, rows[row].foundCount) = (queryCount, 0) }
         sink.append(contentsOf: table.head)
         sink.append(" WHERE ")
+        appendCondition(for: chosen, into: &sink)
+        return queryCount
+    }
+
+    /// The filters by which rows are selected. The server parses and sorts a list for each, and that takes longer than to read the rows. So if one
+    /// filter tells many rows apart, only those with an index are added to it.
+    private func usefulFilters(for chosen: [Int]) -> [Int] {
+        let usable = table.filters.indices.filter { part in !chosen.contains { text($0, part).isEmpty } }
+        guard usable.count > 1, chosen.count >= Self.sampledRows else { return usable }
+        let sample = (0..<Self.sampledRows).map { chosen[$0 * chosen.count / Self.sampledRows] }
+        guard let best = usable.first(where: { part in Set(sample.map { Array(text($0, part)) }).count == sample.count }) else {
+            return usable
+        }
+        return usable.filter { $0 == best || table.map.columns[table.filters[$0].index].use.contains(.indexed) }
+    }
+
+    private func appendCondition(for chosen: [Int], into sink: inout ByteSink) {
         guard table.selection == .lists else {
             for (position, row) in chosen.enumerated() {
                 if position > 0 { sink.append(" OR ") }
@@ -177,7 +204,8 @@ final class ExpectedRows {
             return
         }
         sink.append("1")
-        for (part, filter) in table.filters.enumerated() where !chosen.contains(where: { text($0, part).isEmpty }) {
+        for part in usefulFilters(for: chosen) {
+            let filter = table.filters[part]
             let known = chosen.filter { !text($0, part).elementsEqual("NULL".utf8) }
             sink.append(" AND (")
             if known.count < chosen.count {
@@ -209,39 +237,32 @@ final class ExpectedRows {
 
     // MARK: - Answers
 
-    /// Takes the answer to a query for these rows.
-    func take(_ answer: ResultSet, for chosen: [Int]) {
-        for row in chosen { rows[row].foundCount = 0 }
-        // Another query may have selected a row, too. It must be counted only once.
-        let asked = Set(chosen)
+    /// Takes a row of the answer to ``appendQuery(for:into:)``.
+    func take(_ found: [[UInt8]?], ofQuery query: Int) {
         let start = values.count
-        for found in answer.rows {
-            defer { values.truncate(to: start) }
-            append(found)
-            let (hash, end) = identity(at: start)
-            guard let index = places[hash], asked.contains(index) else { continue }
-            let actual = UnsafeRawBufferPointer(rebasing: values.unsafeBytes[start..<(rows[index].isAbsent ? end : values.count)])
-            if actual.bytes.isEqual(to: UnsafeRawBufferPointer(rebasing: values.unsafeBytes[rows[index].values]).bytes) {
-                rows[index].foundCount += 1
-            } else {
-                rows[index].other = Array(actual)
-            }
+        defer { values.truncate(to: start) }
+        append(found)
+        let (hash, end) = identity(at: start)
+        guard let index = places[hash], rows[index].query == query else { return }
+        let actual = UnsafeRawBufferPointer(rebasing: values.unsafeBytes[start..<(rows[index].isAbsent ? end : values.count)])
+        if actual.bytes.isEqual(to: UnsafeRawBufferPointer(rebasing: values.unsafeBytes[rows[index].values]).bytes) {
+            rows[index].foundCount += 1
+        } else {
+            rows[index].other = Array(actual)
         }
     }
 
-    /// Takes the answer to ``appendQuery(forRowsLike:into:)``, and keeps the row with the most equal values.
-    func take(_ answer: ResultSet, like row: Int) {
+    /// Takes a row of the answer to ``appendQuery(forRowsLike:into:)``, and keeps the row with the most equal values.
+    func take(_ found: [[UInt8]?], like row: Int) {
         let expected = expected(row)
+        func equalCount(_ other: [[UInt8]?]) -> Int { zip(expected, other).count { $0 == $1 } }
         let start = values.count
-        var most = 0
-        for found in answer.rows {
-            defer { values.truncate(to: start) }
-            append(found)
-            let actual = Array(values.unsafeBytes[start...])
-            let count = zip(expected, Self.split(actual)).count { $0 == $1 }
-            // A row with fewer than half of the values is another row.
-            if count > most, count < expected.count, 2 * count >= expected.count { (most, rows[row].other) = (count, actual) }
-        }
+        defer { values.truncate(to: start) }
+        append(found)
+        let candidate = Array(values.unsafeBytes[start...])
+        let (count, most) = (equalCount(Self.split(candidate)), equalCount(actual(row) ?? []))
+        // A row with fewer than half of the values is another row.
+        if count > most, count < expected.count, 2 * count >= expected.count { rows[row].other = candidate }
     }
 
     private func append(_ found: [[UInt8]?]) {

@@ -6,7 +6,8 @@ import ToolArguments
 /// Proves that rows on a server are as their old images say.
 ///
 /// It collects rows, reads many of them with one query, and compares the values here (``ReadBack``). Literals only select the rows. So if
-/// the server has read a literal wrongly, the row is different or missing; it cannot pass.
+/// the server has read a literal wrongly, the row is different or missing; it cannot pass. A query may select many other rows of a table
+/// without a key, so each row is compared when it arrives, and is not kept.
 ///
 ///     if !proof.accepts(table, event) { … }  // prove the earlier rows first
 ///     proof.expect(row, table, at: place)
@@ -24,10 +25,16 @@ final class RowProof {
     }
 
     /// A statement that is to be sent.
-    struct Query {
-        fileprivate var group: ExpectedRows?
+    final class Query {
+        fileprivate let group: ExpectedRows?
         fileprivate var rows: [Int] = []
-        fileprivate var limit = Int.max
+        /// Identifies it among the queries of its group.
+        fileprivate var number = 0
+        fileprivate var limit: Int?
+        fileprivate var answeredCount = 0
+
+        /// - Parameter group: Nil for a setting.
+        fileprivate init(group: ExpectedRows? = nil) { self.group = group }
     }
 
     /// Rows with a key are read soon, while the server has their pages in memory. Each query for rows without a key may read the whole
@@ -37,8 +44,6 @@ final class RowProof {
     private static let maxBytes = 8 << 20
     /// A server tests each row that it finds against all conditions.
     private static let maxConditions = 32
-    /// The number of other rows that a query for rows without a key may select at first.
-    private static let spareRows = 1024
     private static let similarRows = 16
     private static let keptBytes = 64 << 10
     private static let maxKeptTables = 64
@@ -53,8 +58,8 @@ final class RowProof {
     private var keyedCount = 0
     private var rowCount = 0
     private var byteCount = 0
-    /// Queries that were cut short by their limit.
-    private var cut: [Query] = []
+    /// The queries that have a limit.
+    private var limited: [Query] = []
     private var statement = ByteSink(capacity: 1 << 12)
 
     init(_ target: Target) { self.target = target }
@@ -119,7 +124,7 @@ final class RowProof {
 
     // MARK: - The server
 
-    /// Adds the queries for all expected rows to a batch. Pass their answers to ``take(_:to:)``, and then call ``finish()``.
+    /// Adds the queries for all expected rows to a batch. Pass the rows of their answers to ``take(_:to:)``, and then call ``finish()``.
     func ask(in batch: inout StatementBatch) -> [Query] {
         var queries: [Query] = []
         for group in open {
@@ -131,27 +136,28 @@ final class RowProof {
             for row in group.rows.indices where group.rows[row].count > 0 || group.rows[row].isAbsent {
                 let rowBytes = group.queryBytes(of: row)
                 if query.rows.count >= maxRows || bytes + rowBytes > maxBytes {
-                    append(query, to: &batch, &queries)
+                    append(query, mayLimit: true, to: &batch, &queries)
                     (query, bytes) = (Query(group: group), 0)
                 }
                 query.rows.append(row)
                 bytes += rowBytes
             }
-            append(query, to: &batch, &queries)
+            append(query, mayLimit: true, to: &batch, &queries)
         }
         return queries
     }
 
-    private func append(_ query: Query, to batch: inout StatementBatch, _ queries: inout [Query]) {
-        guard let group = query.group, !query.rows.isEmpty else { return }
-        var query = query
+    private func append(_ query: Query, mayLimit: Bool, to batch: inout StatementBatch, _ queries: inout [Query]) {
+        guard let group = query.group, let first = query.rows.first else { return }
         appendZone(for: group, to: &batch, &queries)
         statement.removeAll(keeping: Self.keptBytes)
-        group.appendQuery(for: query.rows, into: &statement)
-        if !group.table.hasKey {
-            if query.limit == .max { query.limit = query.rows.reduce(Self.spareRows) { $0 + group.rows[$1].count } }
+        query.number = group.appendQuery(for: query.rows, into: &statement)
+        // The server need not read the rest of the table after it has found one row often enough.
+        if mayLimit, !group.table.hasKey, query.rows.count == 1, !group.rows[first].isAbsent {
+            query.limit = group.rows[first].count
+            limited.append(query)
             statement.append(" LIMIT ")
-            statement.append(decimal: Int64(query.limit))
+            statement.append(decimal: Int64(group.rows[first].count))
         }
         batch.append(statement.unsafeBytes.bytes)
         queries.append(query)
@@ -163,13 +169,10 @@ final class RowProof {
         queries.append(Query())
     }
 
-    /// Takes the answer to a query.
-    func take(_ answer: ResultSet, to query: Query) {
-        guard let group = query.group else { return }
-        group.take(answer, for: query.rows)
-        guard answer.rows.count >= query.limit else { return }
-        let open = query.rows.filter { group.rows[$0].isAbsent == group.rows[$0].isAsExpected }
-        cut.append(Query(group: group, rows: open, limit: 4 * query.limit))
+    /// Takes a row of the answer to a query.
+    func take(_ found: [[UInt8]?], to query: Query) {
+        query.answeredCount += 1
+        query.group?.take(found, ofQuery: query.number)
     }
 
     /// Reads all expected rows, and forgets them.
@@ -189,9 +192,11 @@ final class RowProof {
             open.removeAll(keepingCapacity: true)
             (keyedCount, rowCount, byteCount) = (0, 0, 0)
         }
-        while let query = cut.popLast() {
+        while let query = limited.popLast() {
+            // Other rows may have used up the limit.
+            guard query.answeredCount == query.limit, query.group?.rows[query.rows[0]].isAsExpected == false else { continue }
             var (batch, queries) = (StatementBatch(), [Query]())
-            append(query, to: &batch, &queries)
+            append(query, mayLimit: false, to: &batch, &queries)
             try run(batch, queries) { take($0, to: $1) }
         }
         var differences: [Difference] = []
@@ -212,18 +217,14 @@ final class RowProof {
         group.appendQuery(forRowsLike: row, into: &statement)
         statement.append(utf8: " LIMIT \(Self.similarRows)")
         batch.append(statement.unsafeBytes.bytes)
-        try run(batch, queries + [Query(group: group)]) { answer, _ in group.take(answer, like: row) }
+        try run(batch, queries + [Query(group: group)]) { found, _ in group.take(found, like: row) }
     }
 
-    private func run(_ batch: borrowing StatementBatch, _ queries: [Query], _ take: (ResultSet, Query) -> Void) throws(ToolError) {
+    private func run(_ batch: borrowing StatementBatch, _ queries: [Query], _ take: ([[UInt8]?], Query) -> Void) throws(ToolError) {
         guard !batch.isEmpty else { return }
         var refusal: ErrorPacket?
-        try target.run(batch) { index, answer in
-            switch answer {
-            case .rows(let rows): take(rows, queries[index])
-            case .refused(let packet): refusal = refusal ?? packet
-            case .ok: break
-            }
+        try target.run(batch, streamingFrom: 0, takeRow: { take($1, queries[$0]) }) { _, answer in
+            if case .refused(let packet) = answer { refusal = refusal ?? packet }
         }
         if let refusal { throw target.error(refusal) }
     }

@@ -118,5 +118,13 @@ import Testing
             if case .fail(let error) = response.receive(payload), error.code == .unsupported { failed = true }
         }
         #expect(failed)
+        // Rows that are taken while they arrive do not add up.
+        response = QueryResponse(capabilities: capabilities, maxResultBytes: 1 << 16)
+        var takenCount = 0
+        for payload in try payloads(wide, capabilities) {
+            _ = response.receive(payload)
+            if response.takeRow() != nil { takenCount += 1 }
+        }
+        #expect(response.state == .done && takenCount == rows.count)
     }
 }

@@ -62,6 +62,13 @@ public struct QueryResponse: Sendable {
         }
     }
 
+    /// Removes the row that was received last from the answer; nil if it has none. If each row is taken, the limit is for one row.
+    package mutating func takeRow() -> [[UInt8]?]? {
+        guard let row = result.rows.popLast() else { return nil }
+        resultBytes = 0
+        return row
+    }
+
     private mutating func react(to payload: RawSpan) throws(CodecError) -> Action {
         guard payload.byteCount > 0 else { throw CodecError(.truncated, at: 0, "the answer to a query holds an empty packet") }
         if state != .done, state != .failed, payload.byte(at: 0) == ErrorPacket.header {
