@@ -21,7 +21,8 @@ extension SchemaStore {
         _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
         let first = emptyLog.beginning(with: former.map { Array($0.tables.values) } ?? [])
-        let log = DefinitionWalk.read(sources, into: first, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
+        let (log, gap) = DefinitionWalk.read(sources, into: first, maxLaterBytes: maxLaterBytes, meter: meter)
+        if let gap { logLine("\(gap): if tables were altered in it, --schema may name the wrong columns") }
         monitor.locked { self.log = log }
     }
 

@@ -205,6 +205,11 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         }
     }
 
+    /// Whether the schema, or a statement of the log, has a table that meets a condition.
+    package func hasTable(where isMeant: (_ database: String, _ table: String) -> Bool) -> Bool {
+        tables.keys.contains { isMeant($0.database, $0.table) } || history?.hasTable(where: isMeant) == true
+    }
+
     /// Whether all tables with foreign keys are known.
     package var knowsForeignKeys: Bool { database.knowsForeignKeys }
 

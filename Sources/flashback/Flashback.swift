@@ -74,6 +74,12 @@ struct Flashback: ParsableCommand {
     @Flag(help: "Write SQL that ends with an error at the first statement that finds no row. Its transaction is then rolled back.")
     var stopOnMissingRow = false
 
+    @Flag(
+        help: ArgumentHelp(
+            "Give restored rows today's default in columns that were added later, if the value that they would have got there is not known."
+        ))
+    var useDefaults = false
+
     @OptionGroup
     var zone: WriterZoneOption
 
@@ -168,6 +174,7 @@ struct Flashback: ParsableCommand {
         guard !stopOnMissingRow || output == .sql && target.url == nil else {
             throw ValidationError("--stop-on-missing-row is only for sql output; --apply always stops there")
         }
+        guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults is not for binlog output") }
         guard zone.writerTimeZone == nil || output == .sql else {
             throw ValidationError("--writer-time-zone is not for binlog output; set time_zone in the session that applies it")
         }
@@ -205,6 +212,7 @@ struct Flashback: ParsableCommand {
         undo.hints = identity.hints
         undo.findsRows = target.url != nil
         undo.stopsOnMissingRow = stopOnMissingRow
+        undo.usesDefaults = useDefaults
         undo.writerZone = zone.writerTimeZone
         if let notice = filter.timeZoneNotice { logLine(.notice, notice) }
         undo.passwordFile = passwordFile
@@ -285,6 +293,7 @@ struct Flashback: ParsableCommand {
     private func work(_ undo: Undo, _ plan: Plan, on server: Target) throws(ToolError) -> Verdict.Outcome {
         let obstacles: [String]
         var isUndecided = false
+        if target.apply != nil || target.undone { try undo.checkSelection() }
         if target.apply != nil {
             obstacles = try undo.apply(plan, on: server, isDryRun: target.dryRun, logLine: logLine)
         } else {

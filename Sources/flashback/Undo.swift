@@ -26,6 +26,8 @@ struct Undo {
     var givesNewKeys = false
     /// Whether SQL stops at a statement that finds no row.
     var stopsOnMissingRow = false
+    /// Whether a restored row gets today's default in a column that was added later, if its right value there is not known.
+    var usesDefaults = false
     /// The value of `--writer-time-zone`.
     var writerZone: WriterZone?
     /// Whether rows are compared on a server. They are then found by the names of columns, also if ``output`` is a binlog.
@@ -75,7 +77,13 @@ struct Undo {
         inputOptions.needsExactLog = true
         inputOptions.logLine = logLine
         let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder)
-        if let schema { try followDefinitions(in: inputs, files, schema) }
+        if let schema {
+            try followDefinitions(in: inputs, files, schema)
+        } else if !rows.conditions.isEmpty {
+            // The threads select rows while the preflight is still reading. All passes must select the same rows, by the same names.
+            let sources = try files.definitionSources(of: inputs)
+            preflight.planner.readDefinitions(in: sources)
+        }
         let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [output, schema] in
             Examination(findings, queue, isForSQL: output == .sql, schema: schema)
         }
@@ -116,6 +124,7 @@ struct Undo {
         }
         for note in rows.sightings.notes(on: rows) { verdict.warn(note) }
         plan.history = schema?.history ?? preflight.planner.definitions.history
+        if schema == nil { plan.naming = plan.history }
         let undone = preflight.planner.undone
         if preflight.planner.hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
         verdict.sortBlockers(byFile: plan.inputs.map(\.path))
@@ -153,7 +162,7 @@ struct Undo {
         defer { meter?.end() }
         files.meter = meter
         schema.hints = hints
-        try files.followDefinitions(in: inputs, for: schema)
+        schema.follow(try files.definitionSources(of: inputs), meter: meter, logLine: logLine)
     }
 
     /// Checks that the names in `--where` and `--rewrite-db` are in the inputs, and that no table is undone which the user meant to leave out.
@@ -177,12 +186,22 @@ struct Undo {
         }
     }
 
+    /// Checks that each table and database that is selected by its name is in the inputs or on the server. Otherwise the exit code would say
+    /// that its rows are as they were. The inputs must have been examined.
+    func checkSelection() throws(ToolError) {
+        guard let schema, let (option, pattern) = rows.sightings.misspeltSelection(in: rows, schema) else { return }
+        throw ToolError(
+            .usage, file: option, "'\(pattern)' is neither in the inputs nor among the tables of \(schema.source)",
+            hint: "write the name as the binlog has it")
+    }
+
     /// Finds the obstacles to undoing changes in tables that were altered after these changes.
     private func examineAltered(_ plan: Plan, _ verdict: inout Verdict, blockedTables: Set<String>) throws(ToolError) {
         guard let history = plan.history else { return }
-        let findings = AlterationFindings(hasSchema: schema != nil)
+        let findings = AlterationFindings(hasSchema: schema != nil, usesDefaults: usesDefaults)
         do throws(ToolError) {
-            try walk(plan, AlterationOutput(findings, for: migrationTarget, history, blockedTables: blockedTables, findsRows: findsRows))
+            let migrations = TableMigrations(for: migrationTarget, knowsZone: writerZone != nil)
+            try walk(plan, AlterationOutput(findings, migrations, history, blockedTables: blockedTables, findsRows: findsRows))
         } catch {
             // An obstacle that was found before may also prevent rows from being read.
             guard verdict.outcome != .reversible else { throw error }
@@ -234,8 +253,9 @@ struct Undo {
 
     private func options(_ plan: Plan) -> WalkOptions {
         WalkOptions(
-            filter: rows, rewrite: rewrite, schema: schema, history: plan.history, shadows: plan.shadows, target: migrationTarget,
+            filter: rows, rewrite: rewrite, schema: schema, history: plan.history, naming: plan.naming, shadows: plan.shadows,
+            target: migrationTarget,
             maxMemory: maxMemory / 4 / threadCount,
-            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil)
+            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil, usesDefaults: usesDefaults)
     }
 }

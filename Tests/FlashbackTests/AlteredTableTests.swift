@@ -247,7 +247,7 @@ import ToolArguments
         arguments: [
             // Two bytes may be one character of ucs2, unless another value has an odd number of bytes.
             (["ab"], " CHARSET latin1", false), (["ab", "abc"], " CHARSET latin1", true), (["a`c"], " CHARSET latin1", false),
-            (["ab"], "", true), (["é"], "", false),
+            (["ab"], "", false), (["abc"], "", true), (["é"], "", false),
         ])
     func unknownCharset(texts: [String], charset: String, isUndone: Bool) throws {
         let statement = "ALTER TABLE t MODIFY v VARCHAR(20)\(charset)"
@@ -276,6 +276,15 @@ import ToolArguments
         #expect(open.outcome == .undecidable && open.blockers.allSatisfy { $0.reason.hasSuffix("with --old-schema") })
         let shorter = try verdict(Self.script(.delete, ["ALTER TABLE a MODIFY state ENUM('new')"]))
         #expect(shorter.outcome == .irreversible && shorter.blockers.allSatisfy { $0.reason.contains("; leave the row out with --where") })
+        // No schema shows what a statement has done that is not understood.
+        for (statement, isFull, advice) in [
+            ("ALTER TABLE a MODIFY stock TINYINT FIRST", false, "with --schema"), ("ALTER TABLE a MODIFY stock", true, "--exclude-table"),
+        ] {
+            let undo = Undo.rowsOnly
+            let folder = try TemporaryFolder()
+            let blockers = try undo.examine([folder.write(Self.script(.delete, [statement], isFull: isFull).bytes)]).verdict.blockers
+            #expect(blockers.count == 1 && blockers[0].reason.hasSuffix(advice), "\(blockers)")
+        }
         for (change, isLost) in [(Change.delete, true), (.update(1), true), (.update(2), false), (.insert, false)] {
             let found = try verdict(Self.script(change, ["ALTER TABLE a DROP price"]))
             #expect(found.outcome == .reversible)

@@ -65,6 +65,12 @@ import TestSupport
         }
     }
 
+    @Test("changes between two online schema changes are not taken for copies")
+    func betweenSwaps() throws {
+        let swap = Self.ghost + ["DROP TABLE _a_del"]
+        #expect(try Self.result(swap + ["rows a"] + swap).lines == ["DELETE FROM `shop`.`a` WHERE `id`<=>1 LIMIT 1;", Self.undone])
+    }
+
     @Test("a rewind takes the rows of a shadow table back, too")
     func rewind() throws {
         let lines = try Self.result(Array(Self.ghost.prefix(2))) { $0.rewinds = true }.lines

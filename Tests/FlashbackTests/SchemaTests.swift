@@ -257,13 +257,13 @@ import TestSupport
         #expect(
             verdict.blockers.map { $0.reason.prefix { $0 != ":" } } == [
                 "an UPDATE of `shop`.`a`, to whose key `shop`.`c` (`fk`) refers ON UPDATE CASCADE",
-                "it is not known whether `shop`.`a` still exists",
+                "it is not known what became of `shop`.`a`",
             ])
         let some = try Self.verdict(update, schema, output: .binlog) { $0.rows.conditions = [try RowCondition(parsing: "@1=1")] }
         #expect(some.outcome == .undecidable)
         let restricted = schema.replacing(" ON UPDATE CASCADE", with: "")
         let others = try Self.verdict(update, restricted, output: .binlog)
-        #expect(others.blockers.map { $0.reason.prefix { $0 != ":" } } == ["it is not known whether `shop`.`a` still exists"])
+        #expect(others.blockers.map { $0.reason.prefix { $0 != ":" } } == ["it is not known what became of `shop`.`a`"])
     }
 
     @Test("newer servers log the changes of foreign keys, unless they leave it to InnoDB")

@@ -127,7 +127,8 @@ import ToolArguments
         let later = try folder.write(Array("not a binlog".utf8), "binlog.000010")
         for (maxLaterBytes, reason) in [(UInt64.max, ""), (11, " and the files after it are not searched for changes of tables: ")] {
             var told: [String] = []
-            _ = DefinitionWalk.read([.file(input)], into: DefinitionLog(), maxLaterBytes: maxLaterBytes, meter: nil) { told.append($0) }
+            let schema = SchemaStore(DatabaseSchema(tables: [], knowsForeignKeys: false), of: "today", isLive: false) { _ in }
+            schema.follow([.file(input)], maxLaterBytes: maxLaterBytes, meter: nil) { told.append($0) }
             #expect(told.count == 1 && told[0].contains(later + reason) && told[0].contains("altered in it"), "\(told)")
         }
     }

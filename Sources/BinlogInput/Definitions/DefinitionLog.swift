@@ -20,7 +20,8 @@ package struct DefinitionLog: Sendable {
     package init(today tables: [TableSchema] = [], rewrite: DatabaseRewrite = DatabaseRewrite(), hints: TableHints = TableHints()) {
         self.rewrite = rewrite
         mayIgnoreCase = hints.ignoresCase != false
-        history = TableHistory(today: tables, ignoresCase: hints.ignoresCase, isCopied: hints.isCopied)
+        history = TableHistory(
+            today: tables, ignoresCase: hints.ignoresCase, expectsCopies: !hints.copied.isEmpty, isCopied: hints.isCopied)
     }
 
     /// See ``TableHistory/begin(with:)``.

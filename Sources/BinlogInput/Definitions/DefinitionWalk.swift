@@ -7,7 +7,7 @@ import ToolArguments
 /// the definition of a table at an earlier time, all later changes of the table must be known. This reads event headers and QUERY events.
 /// It skips everything else, unless an online schema change has begun and has not copied any rows yet.
 ///
-///     let log = DefinitionWalk.read([.file("binlog.000012"), .file("binlog.000013")], into: log, meter: nil, logLine: logLine)
+///     let (log, gap) = DefinitionWalk.read([.file("binlog.000012"), .file("binlog.000013")], into: log, meter: nil)
 package struct DefinitionWalk {
     /// An input of the walk.
     package enum Source {
@@ -22,15 +22,14 @@ package struct DefinitionWalk {
 
     private var log: DefinitionLog
     private let meter: ProgressMeter?
-    private let logLine: (String) -> Void
     /// The normal names of the files that were read.
     private var done: Set<String> = []
     /// The name of the next file, from the ROTATE event at the end of the last file; nil if there is no such event.
     private var nextFile: String?
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
-    /// Whether it was reported that some statements are not known.
-    private var hasReportedGap = false
+    /// The first reason why some statements are not known.
+    private var gap: String?
     /// How many bytes of the files after the last input may still be read.
     private var laterBytes: UInt64
 
@@ -41,12 +40,11 @@ package struct DefinitionWalk {
     /// - Parameters:
     ///   - log: takes the statements.
     ///   - maxLaterBytes: The maximum number of bytes to read from the files after the last source. Only whole files are read.
-    ///   - logLine: Takes one line if files of the log are missing, damaged or not read.
+    /// - Returns: The log, and a reason if files of the log are missing, damaged or not read.
     package static func read(
-        _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, meter: ProgressMeter?,
-        logLine: @escaping (String) -> Void
-    ) -> DefinitionLog {
-        var walk = DefinitionWalk(log: log, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
+        _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, meter: ProgressMeter?
+    ) -> (log: DefinitionLog, gap: String?) {
+        var walk = DefinitionWalk(log: log, maxLaterBytes: maxLaterBytes, meter: meter)
         for source in sources {
             switch source {
             case .copy(let path, let copy): walk.readFile(path, reading: copy)
@@ -55,22 +53,40 @@ package struct DefinitionWalk {
             }
         }
         if case .file(let path)? = sources.last { walk.readFollowing(path, among: sources) }
-        if let next = walk.nextFile { walk.reportGap("\(next) of the same binlog does not exist") }
-        return walk.log
+        return walk.end()
     }
 
-    private init(log: DefinitionLog, maxLaterBytes: UInt64, meter: ProgressMeter?, logLine: @escaping (String) -> Void) {
+    /// Reads the files after one whose statements the caller has taken.
+    ///
+    /// - Parameters:
+    ///   - next: The file that the caller reads next; nil to read up to the end of the log.
+    ///   - named: The name of the file after `path`, if a ROTATE event at its end has one.
+    /// - Returns: The log, and a reason if files of the log are missing or damaged.
+    package static func read(
+        after path: String, before next: String?, named: String?, into log: DefinitionLog
+    ) -> (log: DefinitionLog, gap: String?) {
+        var walk = DefinitionWalk(log: log, maxLaterBytes: .max, meter: nil)
+        guard let next else {
+            walk.nextFile = named
+            walk.readFollowing(path, among: [.file(path)])
+            return walk.end()
+        }
+        if NumberedName(ofFile: path)?.stem == NumberedName(ofFile: next)?.stem { walk.readBetween(path, and: next) }
+        return (walk.log, walk.gap)
+    }
+
+    private init(log: DefinitionLog, maxLaterBytes: UInt64, meter: ProgressMeter?) {
         self.log = log
         laterBytes = maxLaterBytes
         self.meter = meter
-        self.logLine = logLine
     }
 
-    private mutating func reportGap(_ reason: String) {
-        guard !hasReportedGap else { return }
-        hasReportedGap = true
-        logLine("\(reason): if tables were altered in it, --schema may name the wrong columns")
+    private mutating func end() -> (log: DefinitionLog, gap: String?) {
+        if let nextFile { reportGap("\(nextFile) of the same binlog does not exist") }
+        return (log, gap)
     }
+
+    private mutating func reportGap(_ reason: String) { gap = gap ?? reason }
 
     /// Whether a file after the last input may be read. If not, this is reported.
     private mutating func takeLater(_ path: String) -> Bool {
@@ -103,15 +119,16 @@ package struct DefinitionWalk {
         let files = series(of: path, among: sources)
         for (file, next) in zip(files, files.dropFirst() + [""]) {
             readFile(file)
-            guard let end = NumberedName(ofFile: next)?.number, var between = Self.next(after: file) else { continue }
-            while let name = NumberedName(between), name.number < end, let following = name.next {
-                guard let file = InputName.existing(between) else {
-                    reportGap("\(between) of the same binlog does not exist")
-                    break
-                }
-                readFile(file, isInput: false)
-                between = following
-            }
+            readBetween(file, and: next)
+        }
+    }
+
+    private mutating func readBetween(_ file: String, and next: String) {
+        guard let end = NumberedName(ofFile: next)?.number, var between = Self.next(after: file) else { return }
+        while let name = NumberedName(between), name.number < end, let following = name.next {
+            guard let file = InputName.existing(between) else { return reportGap("\(between) of the same binlog does not exist") }
+            readFile(file, isInput: false)
+            between = following
         }
     }
 

@@ -26,8 +26,8 @@ struct ColumnMigration {
     private(set) var conversions: [ValueConversion] = []
     /// Why NULL does not last until today; nil if it does.
     private(set) var nullRefusal: MigrationRefusal?
-    /// How text is converted if its old charset is not known, and the refusal if that is not safe; nil if there is no such text.
-    private(set) var unknownText: (kind: ValueConversion.UnknownText, refusal: MigrationRefusal)?
+    /// The refusal for text that may have characters of several bytes; see ``ValueConversion/doubtsText``. Nil if there is no such text.
+    private(set) var textDoubt: MigrationRefusal?
     /// Why no value lasts until today; nil if some do.
     private var replacement: MigrationRefusal?
     private let lastStatement: LoggedStatement?
@@ -55,6 +55,9 @@ struct ColumnMigration {
                     replacement = MigrationRefusal(
                         problem: "was replaced by that of an expression", statement: stage.statement, remedy: .none)
                 }
+            case .unknown(let problem):
+                replacement = MigrationRefusal(problem: problem, statement: stage.statement, remedy: .none)
+                nullRefusal = replacement
             case .converted(let charset):
                 var next = self.type.converted(to: charset, isMariaDB: isMariaDB)
                 guard next.hasLabels, self.type.charset != .binary else {
@@ -94,7 +97,7 @@ struct ColumnMigration {
         if !type.isSame(as: next) || declared?.isNumbered == true {
             let conversion = ValueConversion(from: type, to: next, declared: declared, statement: statement, isMariaDB: isMariaDB)
             conversions.append(conversion)
-            if let kind = conversion.unknownText { unknownText = (kind, refusal(.oldCharset, of: conversion)) }
+            if conversion.doubtsText { textDoubt = refusal(.oldCharset, of: conversion) }
         }
         type = next
     }

@@ -9,12 +9,10 @@ package final class RowMigrator {
             case refused
             /// A row that is inserted again needs a value in an added column.
             case unfilled
-            /// A refusal, unless another value of the column is ``singleBytes``; see ``ValueConversion/UnknownText``.
+            /// A refusal, unless another value of the column is ``singleBytes``; see ``ValueConversion/doubtsText``.
             case doubted
             /// A value shows that the column's charset has single bytes.
             case singleBytes
-            /// Text was taken for ASCII.
-            case assumed
             /// An old value is not restored, because its column is gone.
             case dropped
         }
@@ -196,10 +194,8 @@ package final class RowMigrator {
         var refusal = migration.nullRefusal
         if !old.isNull {
             try read(old, into: &value)
-            if let (kind, doubt) = migration.unknownText, !value.isEmpty {
-                if kind == .assumed {
-                    if isNeeded { note(.assumed, column, doubt, row, table) }
-                } else if value.count % 2 == 1 {
+            if let doubt = migration.textDoubt, !value.isEmpty {
+                if value.count % 2 == 1 {
                     note(.singleBytes, column, doubt, row, table)
                 } else if isNeeded {
                     note(.doubted, column, doubt, row, table, shown(old))

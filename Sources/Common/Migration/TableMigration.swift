@@ -3,7 +3,7 @@
 /// Each value gets the form that it would have if its row had been in the table when the statements ran. So an output needs to know nothing
 /// of ALTER TABLE: it gets a TABLE_MAP and row events of today's table.
 ///
-///     let migration = TableMigration(map, today, for: .sql, isMariaDB: false)
+///     let migration = TableMigration(map, today, for: .sql, isMariaDB: false, knowsZone: false)
 ///     try migrator.migrate(event, header, plan, by: migration)  // see ``RowMigrator``
 ///
 /// ``ValueConversion`` has the rules for one value and one statement, ``ColumnMigration`` follows a column through all statements, and
@@ -60,7 +60,8 @@ package final class TableMigration {
     /// - Parameters:
     ///   - former: A TABLE_MAP, completed with what is known of its time.
     ///   - today: What became of it.
-    package init(_ former: TableMapEvent, _ today: TableToday, for target: Target, isMariaDB: Bool) {
+    ///   - knowsZone: Whether the user has named the time zone in which the rows were written.
+    package init(_ former: TableMapEvent, _ today: TableToday, for target: Target, isMariaDB: Bool, knowsZone: Bool) {
         self.former = former
         self.isMariaDB = isMariaDB
         map = former
@@ -70,7 +71,7 @@ package final class TableMigration {
             if case .dropped(let statement) = fate { dropped.append((index, statement)) }
         }
         let migrations = today.columns.map { take($0, of: today, for: target) }
-        leaveOutComputed(today, migrations, for: target)
+        leaveOutComputed(today, migrations, for: target, knowsZone: knowsZone)
         map.primaryKey = key(of: today)
         let key = map.primaryKey.map(\.column)
         if !key.isEmpty { shownKey = key.compactMap { today.columns[$0].origin } }
@@ -132,22 +133,29 @@ package final class TableMigration {
             sources.append(.added(added.fill))
         }
         if let definition = column.definition { mapped.isGenerated = definition.isGenerated }
-        if TableLayout.Column(name: column.name, definition: nil).isHidden { mapped.isGenerated = true }
+        if let origin = column.origin, former.columns[origin].isHidden { mapped.isGenerated = true }
         map.columns.append(mapped)
         return migration
     }
 
-    /// The old value of a generated column is right only if neither its expression nor any value of the row may have changed.
-    /// SQL only compares with it. So there it stays if strings or integers have only got another size, which keeps or refuses each value.
-    private func leaveOutComputed(_ today: TableToday, _ migrations: [ColumnMigration], for target: Target) {
+    /// The old value of a generated column is right only if neither its expression nor a value that an expression reads may have changed.
+    /// Another length of a string keeps or refuses each value. So does another size of an integer, but it can change the result of an
+    /// expression. SQL only compares with the old value, so there that is not a risk.
+    ///
+    /// That comparison is all that shows a wrong guess of the time zone. So it is made after any conversion, until the user names the zone.
+    private func leaveOutComputed(_ today: TableToday, _ migrations: [ColumnMigration], for target: Target, knowsZone: Bool) {
+        let checksZone = target == .sql && !knowsZone && map.dependsOnTimeZone
         let changesValues = migrations.indices.contains { index in
             guard let origin = today.columns[index].origin, !migrations[index].conversions.isEmpty else { return false }
+            guard !former.columns[origin].use.contains(.unread) else { return false }
             let (old, new) = (ValueType(former.columns[origin]), migrations[index].type)
-            let isSameText = old.family == .string && !old.isFixed && !new.isFixed && [new.charset, .unknown].contains(old.charset)
-            return !(target == .sql && old.family == new.family && (old.family == .integer || isSameText))
+            guard old.family == new.family else { return true }
+            guard old.family == .string else { return target != .sql || old.family != .integer }
+            return old.isFixed || new.isFixed || old.charset != new.charset && (target != .sql || old.charset != .unknown)
         }
         for (index, column) in today.columns.enumerated() where map.columns[index].isGenerated {
-            if column.origin == nil || changesValues || column.stages.contains(where: { $0.declared != nil }) { sources[index] = .computed }
+            let isRedefined = column.origin == nil || column.stages.contains { $0.declared != nil }
+            if isRedefined || changesValues && !checksZone || !migrations[index].conversions.isEmpty { sources[index] = .computed }
         }
     }
 

@@ -1,25 +1,13 @@
 extension ValueConversion {
-    /// How text is converted whose old charset is not known. Only text that looks like ASCII is, but it may be another text in ucs2,
-    /// utf16, utf32 or swe7.
-    enum UnknownText {
-        /// The statement names no charset, so it is assumed to keep that of the column.
-        case assumed
-        /// A value with an even number of bytes is in doubt, until one with an odd number shows that the charset has single bytes.
-        case doubted
-    }
-
-    /// Nil if the old charset is known or does not matter.
-    var unknownText: UnknownText? {
-        guard source.family == .string, target.family == .string, source.charset == .unknown, target.charset != .binary else { return nil }
-        if keepsCharset { return .assumed }
-        return source.column.type == .varchar && source.column.metadata % 2 == 1 ? nil : .doubted
-    }
-
-    /// Whether the statement names no charset, and the old column may have had the new one.
-    private var keepsCharset: Bool {
-        guard declared?.hasCharset == false, target.charset.isASCIISuperset else { return false }
-        let hasLength = source.column.type == .varchar || source.column.type == .string
-        return !hasLength || source.column.metadata % (target.charset.characterBytes ?? 1) == 0
+    /// Whether a value that looks like ASCII may be another text in ucs2, utf16 or utf32, because its charset is not known. A value with an even
+    /// number of bytes is in doubt, until one with an odd number shows that the charset has single bytes.
+    ///
+    /// That also holds if the statement names no charset: it gives the column that of its table, whatever the column had before.
+    var doubtsText: Bool {
+        guard source.family == .string, target.family == .string, source.charset == .unknown, target.charset != .binary else {
+            return false
+        }
+        return source.column.type != .varchar || source.column.metadata % 2 == 0
     }
 
     func convertString(_ value: inout [UInt8]) -> Misfit? {
@@ -51,13 +39,12 @@ extension ValueConversion {
     }
 
     private func convertUnknown(_ value: inout [UInt8]) -> Misfit? {
-        let isAssumed = keepsCharset
         // It may have been BINARY, whose zeros are not in the event. CONVERT TO CHARACTER SET does not make text of that.
-        if source.isFixed, value.count < source.column.metadata, declared != nil, !isAssumed { return .oldCharset }
+        if source.isFixed, value.count < source.column.metadata, declared != nil { return .oldCharset }
         let isPlain = value.allSatisfy { byte in
             switch byte {
             // swe7 has letters here.
-            case 0x40, 0x5b...0x5e, 0x60, 0x7b...0x7e: isAssumed
+            case 0x40, 0x5b...0x5e, 0x60, 0x7b...0x7e: false
             default: (0x20...0x7e).contains(byte) || byte == 9 || byte == 10 || byte == 13
             }
         }

@@ -14,6 +14,8 @@ package struct ColumnUse: OptionSet, Hashable, Sendable {
     package static let indexed = ColumnUse(rawValue: 8)
     /// The column in which MariaDB keeps the hash of a long unique key.
     package static let hash = ColumnUse(rawValue: 16)
+    /// A column that none of the table's expressions reads, in a table that has expressions.
+    package static let unread = ColumnUse(rawValue: 32)
 }
 
 extension TableMapEvent.Column {

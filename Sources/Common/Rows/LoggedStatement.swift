@@ -13,14 +13,22 @@ public struct LoggedStatement: Hashable, Sendable, CustomStringConvertible {
 
 /// Why the columns of a table, or its later changes, are not known.
 public struct SchemaGap: Error, Hashable, Sendable, CustomStringConvertible {
+    /// What can close the gap.
+    package enum Remedy: Hashable, Sendable {
+        case none
+        /// The table's definition today.
+        case schema
+        /// The table's definition before the first statement.
+        case oldSchema
+        /// Something that the reason names.
+        case named
+    }
+
     /// A phrase without a full stop.
     public let reason: String
     /// The statement that is the reason; nil if none is.
     public let statement: LoggedStatement?
-
-    /// Whether only the old position of a column is not known.
-    package var isOfPosition: Bool { reason.hasPrefix(Self.positionPrefix) }
-    static let positionPrefix = "where the column"
+    package let remedy: Remedy
 
     public var description: String { statement.map { "\(reason): \($0)" } ?? reason }
 }

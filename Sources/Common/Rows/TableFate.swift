@@ -134,11 +134,15 @@ struct ColumnStage: Hashable, Sendable {
         case defined(DeclaredColumn, ColumnSchema?)
         /// CONVERT TO CHARACTER SET; nil if the charset is not known.
         case converted(Charset?)
+        /// It is not known what became of the values. The text is what is said of a value.
+        case unknown(String)
+
+        /// The definition in the statement; nil for other stages.
+        var declared: DeclaredColumn? { if case .defined(let column, _) = self { column } else { nil } }
     }
 
     var kind: Kind
     var statement: LoggedStatement
 
-    /// The definition in the statement; nil for a conversion.
-    var declared: DeclaredColumn? { if case .defined(let column, _) = kind { column } else { nil } }
+    var declared: DeclaredColumn? { kind.declared }
 }

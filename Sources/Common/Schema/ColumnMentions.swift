@@ -36,6 +36,7 @@ extension TableSchema {
             // The column may have become a TIMESTAMP since the event: see ``TableMigration``.
             let isTimestamp = map.columns[index].isTimestamp || column?.type == "timestamp"
             if isTimestamp, isRead, !mentions.inExpressions.isEmpty { use.insert(.zoned) }
+            if column != nil, !isRead, !mentions.inExpressions.isEmpty { use.insert(.unread) }
             if mentions.inIndexes.contains(name) { use.insert(.indexed) }
             if let column, column.isGenerated {
                 if column.isVirtual { use.insert(.virtual) }

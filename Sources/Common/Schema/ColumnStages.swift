@@ -1,19 +1,23 @@
 /// Collects the stages of the columns of a table, while statements are applied to it.
 struct ColumnStages: Hashable, Sendable {
     /// A column of the event, or one that was added.
-    private struct Identity: Hashable {
+    struct Identity: Hashable, Sendable {
         var origin: Int?
         var statement: Int?
         var key: String?
-
-        init(_ column: TableLayout.Column) { (origin, statement, key) = (column.origin, column.addition?.statement, column.addition?.key) }
     }
 
-    private struct Entry: Hashable {
+    struct Entry: Hashable, Sendable {
         var kind: ColumnStage.Kind
         /// The number of the statement.
         var statement: Int
     }
+
+    /// A cycle of definitions changes no value that has passed it so often. CONVERT TO CHARACTER SET can enlarge a TEXT three times.
+    private static let maxCycles = 4
+    private static let maxCycleStages = 6
+    /// Each TABLE_MAP and each value passes all stages of a column, so their number must not grow with the log.
+    private static let maxStages = 128
 
     private var entries: [Identity: [Entry]] = [:]
 
@@ -28,18 +32,18 @@ struct ColumnStages: Hashable, Sendable {
 
     /// Forgets the stages of all other columns. Otherwise each column that was added and dropped again would be copied with every later step.
     mutating func keep(_ columns: [TableLayout.Column]) {
-        let identities = Set(columns.map { Identity($0) })
+        let identities = Set(columns.map(\.identity))
         entries = entries.filter { identities.contains($0.key) }
     }
 
     /// - Parameter statements: All statements of the log.
     func stages(of column: TableLayout.Column, _ statements: [LoggedStatement]) -> [ColumnStage] {
-        entries[Identity(column)]?.map { ColumnStage(kind: $0.kind, statement: statements[$0.statement]) } ?? []
+        entries[column.identity]?.map { ColumnStage(kind: $0.kind, statement: statements[$0.statement]) } ?? []
     }
 
     /// - Parameter column: The column after the stage.
     mutating func append(_ kind: ColumnStage.Kind, by statement: Int, to column: TableLayout.Column) {
-        let identity = Identity(column)
+        let identity = column.identity
         if case .converted = kind, let last = entries[identity]?.last, last.statement == statement,
             case .defined(let declared, _) = last.kind
         {
@@ -51,18 +55,53 @@ struct ColumnStages: Hashable, Sendable {
         }
     }
 
-    /// A stage that only widens the one before it is forgotten when another follows. So the list stays short, however often a column is altered.
+    /// Removes the stages of a column, and returns them; nil if it has none.
+    mutating func remove(of column: TableLayout.Column) -> [Entry]? { entries.removeValue(forKey: column.identity) }
+
+    /// A stage that only widens the one before it is forgotten when another follows, and so is a cycle that was passed often enough. So the list
+    /// stays short, however often a column is altered.
     private mutating func append(_ entry: Entry, to identity: Identity) {
-        if let last = entries[identity]?.suffix(2).map(\.kind), last.count == 2, case .defined = entry.kind, last[1].widens(last[0]) {
-            entries[identity]?.removeLast()
+        var all = entries.removeValue(forKey: identity) ?? []
+        if all.count >= 2, case .defined = entry.kind, all[all.count - 1].kind.widens(all[all.count - 2].kind) { all.removeLast() }
+        all.append(entry)
+        if let length = Self.needlessCycle(in: all) { all.removeSubrange(all.count - 2 * length..<all.count - length) }
+        if all.count > Self.maxStages {
+            all = [all[0], Entry(kind: .unknown("has passed more definitions than are followed"), statement: entry.statement), entry]
         }
-        entries[identity, default: []].append(entry)
+        entries[identity] = all
+    }
+
+    /// The length of a cycle that ends the list, and that the list has more than ``maxCycles`` times.
+    private static func needlessCycle(in all: [Entry]) -> Int? {
+        (1...maxCycleStages).first { length in
+            guard all.count >= length * (maxCycles + 1) else { return false }
+            return (all.count - length * maxCycles..<all.count).allSatisfy { all[$0].kind == all[$0 - length].kind }
+                && settles(all.suffix(length).map(\.kind))
+        }
+    }
+
+    /// Whether the values stop changing if a cycle is repeated. They do not if bytes are read in another charset each time, or if the result
+    /// depends on the session of each statement, as for a TIMESTAMP.
+    private static func settles(_ cycle: [ColumnStage.Kind]) -> Bool {
+        var charsets: Set<Charset?> = []
+        for kind in cycle {
+            switch kind {
+            case .defined(let declared, let schema):
+                let column = schema ?? declared.schema
+                if column.holdsBytes { charsets.insert(Charset.binary) } else if column.holdsText { charsets.insert(column.charset) }
+            case .converted(let charset): charsets.insert(charset)
+            case .unknown: return false
+            }
+        }
+        let timestamps = cycle.compactMap(\.declared).filter { $0.schema.type == "timestamp" }
+        guard timestamps.isEmpty || timestamps.count == cycle.count && timestamps.allSatisfy({ $0.isNullable != nil }) else { return false }
+        return !charsets.contains(Charset.binary) || charsets.count <= 2
     }
 }
 
 extension ColumnStage.Kind {
     /// Whether it keeps every value of an earlier stage as it is.
-    fileprivate func widens(_ earlier: Self) -> Bool {
+    func widens(_ earlier: Self) -> Bool {
         guard case .defined(let declared, let new?) = self, case .defined(let before, let old?) = earlier else { return false }
         guard new.charset == old.charset, declared.hasCharset == before.hasCharset, new.isGenerated == old.isGenerated,
             declared.isMandatory == before.isMandatory, declared.isNumbered == before.isNumbered, new.labels.starts(with: old.labels)

@@ -42,7 +42,7 @@ extension TableHistory {
     func today(_ name: TableName) -> TableLineage.Past {
         guard let schema = schema(of: name) else {
             let reason = today.isEmpty ? "no schema of today is known" : "the schema of today does not have the table"
-            return TableLineage.Past(layout: .failure(TableLineage.Gap(reason)))
+            return TableLineage.Past(layout: .failure(TableLineage.Gap(reason, remedy: .schema)))
         }
         let layout = TableLayout(columns: schema.withPeriodColumns.columns.map { TableLayout.Column($0) })
         return TableLineage.Past(layout: .success(layout), revisions: schema.isVersioned ? [] : schema.revisions[...])

@@ -3,19 +3,19 @@ extension TableHistory {
         try checkFull()
         let firstName = name(map.database, map.table)
         var lastName = firstName
-        var legs: [TableLineage.Leg] = []
+        var stop: TableLineage.Stop?
         var emptied: Int?
-        var copyings: [Range<Int>] = []
         switch lives.find(lastName, after: count) {
         case .unchanged: break
         case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
         case .gone(let statement): return dropped(by: statement, lastName, after: count)
         case .life(let life):
-            let course = course(of: life, named: firstName, after: count)
-            if let statement = course.replacement { return .replaced(by: statements[statement]) }
+            let first = lives.stop(at: life, named: firstName, after: count)
+            let course = lives.course(from: first)
+            if let handover = course.replacement { return .replaced(by: statements[handover.taken]) }
             let table = lives.lives[course.life]
             if let end = table.end { return dropped(by: end, lastName, after: count) }
-            (legs, copyings) = (course.legs, course.copyings)
+            if !lives.passage(from: first).legs.isEmpty { stop = first }
             emptied = course.emptyings.values.max()
             lastName = table.name
         }
@@ -26,12 +26,13 @@ extension TableHistory {
             guard schema == nil else { throw error }
             beginning = TableLayout(numbered: map)
         }
-        var layout = try lives.applying(legs, to: beginning.untouched)
+        var layout = beginning.untouched
+        if let stop { layout = try lives.follow(layout, from: stop, today: today).get() }
         if let schema {
             let visible = layout.columns.indices.filter { !layout.columns[$0].isHidden }
             guard visible.map({ layout.columns[$0].key }) == schema.columns.map({ $0.name.lowercased() }) else {
                 throw TableLineage.Gap(
-                    legs.isEmpty
+                    stop == nil
                         ? "the schema of today has other columns, and no statement of the log says why"
                         : "the statements of the log lead to other columns than the schema of today has")
             }
@@ -61,7 +62,7 @@ extension TableHistory {
                 addition: column.addition.map { addition in
                     var statement = statements[addition.statement]
                     // Rows get the time at which they are copied, which the ALTER of the empty copy does not show.
-                    if copyings.contains(where: { $0.contains(addition.statement) }) { statement.clock.seconds = nil }
+                    if addition.isInCopy { statement.clock.seconds = nil }
                     return ColumnAddition(statement: statement, fill: addition.fill)
                 },
                 stages: layout.stages?.stages(of: column, statements) ?? [])

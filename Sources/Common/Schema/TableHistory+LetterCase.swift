@@ -19,7 +19,7 @@ extension TableHistory {
         SchemaGap(
             reason: "statements name it in another letter case, and it is not known whether the server ignores that; use --schema with the "
                 + "server's URL, or --lower-case-table-names",
-            statement: lastChange(database: map.database, table: map.table, since: order))
+            statement: lastChange(database: map.database, table: map.table, since: order), remedy: .named)
     }
 }
 

@@ -1,10 +1,17 @@
 /// Where the rows that a table had at a position are at the end of the log.
 package struct Whereabouts: Hashable, Sendable {
+    package struct Name: Hashable, Sendable {
+        package var database: String
+        package var table: String
+    }
+
     /// The name of the table that has them; nil if it was dropped, or if that is not known.
     package var database: String?
     package var table: String?
     /// The statement that created another table with a name that this table had before.
     package var nameReusedBy: LoggedStatement?
+    /// The name that another table took, in ``TableFate/replaced(by:)`` or else in ``nameReusedBy``.
+    package var takenName: Name?
     /// The last TRUNCATE TABLE and the last EXCHANGE PARTITION since then, and the last statement of any kind that removed or added rows without
     /// row events.
     package var truncatedBy: LoggedStatement?
@@ -12,6 +19,8 @@ package struct Whereabouts: Hashable, Sendable {
     package var emptiedBy: LoggedStatement?
     /// If the rows were copies of the rows of another table: the statement by which this table took its place.
     package var swappedInBy: LoggedStatement?
+    /// If inserted rows may be such copies, because the table was empty when it took the place of the other one: that statement.
+    package var swappedInEmptyBy: LoggedStatement?
 }
 
 extension TableHistory {
@@ -31,26 +40,27 @@ extension TableHistory {
         case .unchanged: return Whereabouts(database: database, table: table)
         case .none, .gone: return Whereabouts()
         case .life(let life):
-            let course = course(of: life, named: name, after: count)
+            let course = lives.course(from: lives.stop(at: life, named: name, after: count))
+            let taken = (course.replacement ?? course.reuse).map { Whereabouts.Name(database: $0.name.database, table: $0.name.table) }
             let last = lives.lives[course.life]
-            guard last.end == nil, course.replacement == nil else { return Whereabouts() }
+            guard last.end == nil, course.replacement == nil else { return Whereabouts(takenName: taken) }
             let today = last.name == name ? TableName(database: database, table: table) : spellings[last.name] ?? last.name
-            let swap = lives.pendingHandover(to: life, named: name, after: count) { isCopied($0.database, $0.table) }
+            let swap = lives.pendingHandover(to: life, named: name, after: count)
             func statement(_ index: Int?) -> LoggedStatement? { index.map { statements[$0] } }
             return Whereabouts(
-                database: today.database, table: today.table, nameReusedBy: statement(course.reuse),
+                database: today.database, table: today.table, nameReusedBy: statement(course.reuse?.taken), takenName: taken,
                 truncatedBy: statement(course.emptyings[.truncation]), exchangedBy: statement(course.emptyings[.exchange]),
-                emptiedBy: statement(course.emptyings.values.max()), swappedInBy: statement(swap?.taken))
+                emptiedBy: statement(course.emptyings.values.max()), swappedInBy: statement(swap?.taken),
+                swappedInEmptyBy: statement(lives.handoverBeforeCopy(to: life, after: count)?.taken))
         }
     }
+
+    /// Whether a statement names a table that meets a condition.
+    package func hasTable(where isMeant: (_ database: String, _ table: String) -> Bool) -> Bool { lives.hasName(where: isMeant) }
 
     /// Whether a tool for online schema changes has created a table of this name for its work, according to the statements up to now.
     package func isShadow(database: String, table: String) -> Bool {
         lives.shadows.contains(name(database, table)) || folded.contains { $0.isShadow(database: database, table: table) }
-    }
-
-    func course(of life: Int, named name: TableName, after count: Int) -> TableLineage.Course {
-        lives.course(of: life, named: name, after: count, isCopied: isCopied(name.database, name.table)) { today($0).layout }
     }
 
     /// The first position at which the last statement may have changed the result of ``complete(_:at:)`` for the tables with a name.
@@ -79,6 +89,6 @@ extension TableHistory {
         return lives.firstPosition(changedByLastStepOf: life, notBefore: beginning, today: today(name))
     }
 
-    /// A measure of the work that all answers have needed: the number of answers, and of the ALTERs that were applied or undone for them.
+    /// A measure of the work that all answers have needed: the number of answers, and of the ALTERs and copies that were passed for them.
     package var workCount: Int { folded.reduce(lives.memo.workCount) { $0 + $1.workCount } }
 }

@@ -38,8 +38,6 @@ public struct TableHistory: Sendable {
     private(set) var folded: [TableHistory] = []
     /// Whether ``today`` may have a name in lowercase that has capitals in the log, as in a dump from another server.
     private var mayLackCapitals = false
-    /// Whether the rows of a table were copied to the next table with its name, according to the user; nil to let the log decide.
-    private(set) var isCopied: @Sendable (_ database: String, _ table: String) -> Bool? = { _, _ in nil }
     /// The new names that RENAME gave to tables, by the same names in lowercase. Empty unless table names are compared without letter case.
     private(set) var spellings: [TableName: TableName] = [:]
     /// Estimated bytes that the statements take in memory.
@@ -60,10 +58,15 @@ public struct TableHistory: Sendable {
     /// - Parameters:
     ///   - ignoresCase: Whether the server ignores the letter case of table names. If this is nil and the log does not show it either, every
     ///     answer that depends on it is unknown.
+    ///   - expectsCopies: Whether `isCopied` may return true. The first rows of each new table are awaited then.
     ///   - isCopied: Whether the rows of a table were copied to the next table with its name; nil to let the log decide.
-    package init(today: [TableSchema], ignoresCase: Bool?, isCopied: @escaping @Sendable (_ database: String, _ table: String) -> Bool?) {
+    package init(
+        today: [TableSchema], ignoresCase: Bool?, expectsCopies: Bool,
+        isCopied: @escaping @Sendable (_ database: String, _ table: String) -> Bool?
+    ) {
         self.init(today: today, foldsTableNames: ignoresCase ?? false)
-        self.isCopied = isCopied
+        lives.isCopied = isCopied
+        lives.awaitsAllRows = expectsCopies
         guard ignoresCase == nil else { return }
         // Two tables whose names differ only in letter case show that it matters.
         doubtsCase = Set(self.today.keys.map(\.folded)).count == self.today.count
@@ -106,7 +109,7 @@ public struct TableHistory: Sendable {
         lives.takeTrigger(on: name(source.database, source.table), into: name(target.database, target.table), isOfTool: trigger.isOfTool)
     }
 
-    /// Whether an online schema change has a shadow table without rows. Only then ``addRows(database:table:)`` has an effect.
+    /// Whether a table that may be a copy has no rows yet. Only then ``addRows(database:table:)`` has an effect.
     package var awaitsRows: Bool { !lives.unfilled.isEmpty || folded.contains(where: \.awaitsRows) }
 
     /// Adds a TABLE_MAP that is after the last statement.
@@ -198,7 +201,7 @@ public struct TableHistory: Sendable {
         case .unchanged: return nil
         case .none(let statement), .gone(let statement): return statements[statement]
         case .life(let life):
-            let last = lives.lives[course(of: life, named: name, after: count).life].lastChange
+            let last = lives.lives[lives.course(from: lives.stop(at: life, named: name, after: count)).life].lastChange
             return last >= 0 ? statements[last] : nil
         }
     }
@@ -228,7 +231,7 @@ public struct TableHistory: Sendable {
     func count(upTo order: UInt64) -> Int { statements.partitionPoint(where: { $0.order > order }) }
 
     private func gap(_ gap: TableLineage.Gap) -> SchemaGap {
-        SchemaGap(reason: gap.reason, statement: gap.statement.map { statements[$0] })
+        SchemaGap(reason: gap.reason, statement: gap.statement.map { statements[$0] }, remedy: gap.remedy)
     }
 
     private static func name(_ database: String, _ table: String, isFolded: Bool) -> TableName {

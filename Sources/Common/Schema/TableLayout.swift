@@ -27,6 +27,8 @@ struct TableLayout: Hashable, Sendable {
         /// binlog, but do not show them anywhere else.
         var isHidden: Bool { name.hasPrefix("!hidden!") || name.hasPrefix(TableMapEvent.hashColumnPrefix) }
 
+        var identity: ColumnStages.Identity { ColumnStages.Identity(origin: origin, statement: addition?.statement, key: addition?.key) }
+
         init(name: String, definition: ColumnSchema?) {
             self.name = name
             key = name.lowercased()
@@ -41,25 +43,28 @@ struct TableLayout: Hashable, Sendable {
         /// The name that it was given, in lowercase. With the statement, it identifies the column.
         var key: String
         var fill: ColumnFill
+        /// Whether it was added to a copy of the table, which got its rows at another time.
+        var isInCopy = false
     }
 
     /// Why the changes of a statement cannot be applied or undone, as a phrase.
     struct Misfit: Error {
         var reason: String
+        var remedy = SchemaGap.Remedy.none
     }
 
     var columns: [Column]
     /// The charset of new columns that do not name one; nil if it is not known.
     var charset: Charset?
     /// The statement that dropped a column, by the column's ``Column/origin``. Columns without an origin are not included.
-    private(set) var dropped: [Int: Int] = [:]
+    var dropped: [Int: Int] = [:]
     /// The last statement that changed the primary key.
     private(set) var rekeyed: Int?
 
     /// What statements made of the columns since ``untouched``; nil if that is not recorded.
-    private(set) var stages: ColumnStages?
+    var stages: ColumnStages?
     /// Whether some columns have numbers in place of their names.
-    private var isNumbered = false
+    private(set) var isNumbered = false
 
     init(columns: [Column], charset: Charset? = nil) {
         self.columns = columns
@@ -250,7 +255,7 @@ struct TableLayout: Hashable, Sendable {
         var restored: [Column] = []
         for edit in edits {
             if case .setDefault = edit.kind { continue }
-            if edit.isConditional { throw Misfit(reason: "whether it had an effect is not known") }
+            if edit.isConditional { throw Misfit(reason: "whether it had an effect is not known", remedy: .oldSchema) }
             if case .drop(let name) = edit.kind {
                 restored.append(Column(name: name, definition: nil))
                 restored[restored.count - 1].misplacement = Self.misplacement(of: name, "was", by: statement)
@@ -283,7 +288,7 @@ struct TableLayout: Hashable, Sendable {
     }
 
     private static func misplacement(of name: String, _ verb: String, by statement: Int) -> TableLineage.Gap {
-        TableLineage.Gap("\(SchemaGap.positionPrefix) `\(name)` \(verb) is not known", by: statement)
+        TableLineage.Gap("where the column `\(name)` \(verb) is not known", by: statement, remedy: .oldSchema)
     }
 
     /// Forgets what CONVERT TO CHARACTER SET changed: the charset of text, the length of TEXT, and whether it was text at all if it is binary

@@ -9,101 +9,147 @@ extension TableLineage {
         /// The statement that renamed or dropped the former table, and the statement that gave the name to the heir.
         var released: Int
         var taken: Int
+        /// Whether the heir got the rows, according to the user; nil to let the log decide.
+        var isCopied: Bool?
+    }
+
+    /// A table that has the rows from a position on.
+    struct Stop: Hashable, Sendable {
+        var life: Int
+        /// Its name at that position.
+        var name: TableName
+        var count: Int
+        /// The index of the first step that the rows have not passed yet.
+        var firstStep: Int
+        /// Whether the rows were followed to it only because the user said that they were copied.
+        var hasUsedAnswer = false
     }
 
     /// A part of the changes that lead from the earlier columns of a table to its last ones.
     enum Leg {
         /// Steps of one life, by their indexes.
         case steps(life: Int, Range<Int>)
-        /// The rows were copied to a table with a definition of its own. Columns are matched by their names.
-        case copy(to: Layouts, statement: Int)
+        /// The rows were copied to a table whose CREATE TABLE is known. So many of its steps may have come before the copy.
+        case copy(Handover, stepCount: Int)
+        /// The rows were copied to a table of which only the definition of today is known.
+        case copyToToday(Handover)
+        case unknown(Gap)
     }
 
-    struct Course {
+    struct Course: Sendable {
         /// The table that has the rows in the end.
         var life: Int
-        var legs: [Leg] = []
-        /// The statement by which an existing table took the name of ``life``, if it is not known whether the rows were copied to it.
-        var replacement: Int?
-        /// The statement that created another table with a former name of ``life``.
-        var reuse: Int?
+        /// The handover by which an existing table took a name of ``life``, if it is not known whether the rows were copied to it.
+        var replacement: Handover?
+        /// The handover by which a table without the rows took a name of ``life``.
+        var reuse: Handover?
         /// The last statement of each kind that removed or added rows without row events.
         var emptyings: [TableStatement.Emptying: Int] = [:]
-        /// Whether the rows were followed to another table only because the user said that they were copied.
-        var hasUsedAnswer = false
-        /// For each copy, the statements from its creation until it took the name.
-        var copyings: [Range<Int>] = []
     }
 
-    /// Follows the rows that a table had at a position.
-    ///
-    /// - Parameters:
-    ///   - name: The table's name at that position.
-    ///   - isCopied: Whether the rows are in the next table with the name, according to the user; nil to let the log decide.
-    ///   - today: The columns of a table today.
-    func course(of life: Int, named name: TableName, after count: Int, isCopied: Bool?, today: (TableName) -> Layouts) -> Course {
-        var course = Course(life: life)
-        var (name, count) = (name, count)
-        var first = lives[life].stepCount(before: count)
-        while let handover = copy(in: &course, named: name, after: count, isCopied: isCopied) {
-            let (table, heir) = (lives[course.life], lives[handover.heir])
-            let end = max(handover.released, heir.birth ?? 0) + 1
-            course.add(table, steps: first..<max(first, table.stepCount(before: end)), statements: count..<end)
-            first = 0
-            if let birth = heir.birth, heir.model == course.life {
-                if table.stepCount(before: end) > table.stepCount(before: birth) {
-                    let gap = Gap("it was altered while its rows were copied", by: table.steps[table.stepCount(before: birth)].statement)
-                    course.legs.append(.copy(to: .failure(gap), statement: handover.taken))
-                }
-            } else if heir.birth != nil, case .success = heir.origin {
-                course.legs.append(.copy(to: heir.origin, statement: handover.taken))
-            } else {
-                // The changes of the heir up to now are part of the difference between the two tables.
-                first = heir.stepCount(before: handover.taken)
-                course.legs.append(.copy(to: today(heir.name), statement: handover.taken))
-            }
-            if let birth = heir.birth, birth < handover.taken { course.copyings.append(birth..<handover.taken) }
-            (course.life, name, count) = (handover.heir, handover.name, handover.taken + 1)
+    /// What happens to the rows while one table has them.
+    struct Passage {
+        var course: Course
+        var legs: [Leg] = []
+        /// Nil if the rows stay in the table.
+        var next: Stop?
+    }
+
+    /// - Parameter name: The table's name at the position.
+    func stop(at life: Int, named name: TableName, after count: Int) -> Stop {
+        Stop(life: life, name: name, count: count, firstStep: lives[life].stepCount(before: count))
+    }
+
+    /// Follows the rows that a table had at a position. A table may be swapped thousands of times, so the rest of the course is kept for each
+    /// copy.
+    func course(from first: Stop) -> Course {
+        var passed: [(stop: Stop, course: Course)] = []
+        var stop = first
+        var course: Course
+        while true {
+            let passage = passage(from: stop)
+            course = passage.course
+            guard let next = passage.next else { break }
+            passed.append((stop, course))
+            stop = next
+            guard let known = memo.course(from: next) else { continue }
+            course = known
+            break
         }
-        let table = lives[course.life]
-        course.add(table, steps: first..<table.steps.count, statements: count..<Int.max)
+        for (stop, earlier) in passed.reversed() {
+            course.reuse = course.reuse ?? earlier.reuse
+            course.emptyings.merge(earlier.emptyings) { later, _ in later }
+            if stop != first { memo.keep(course, from: stop) }
+        }
         return course
     }
 
-    /// The handover after a position by which the rows of the course's table move to another table. If there is none, this notes in the course
-    /// what other tables did with its names.
-    private func copy(in course: inout Course, named name: TableName, after count: Int, isCopied: Bool?) -> Handover? {
-        let table = lives[course.life]
-        // A table that has its name again was only put aside for a while.
-        guard table.end != nil || table.name != name else { return nil }
-        for handover in table.handovers[table.handovers.partitionPoint(where: { $0.taken >= count })...] where handover.released >= count {
-            // The answer was given for the first swap. A later table that is created with the name is more likely a rotation.
-            let isRotation = isCopied == true && course.hasUsedAnswer && lives[handover.heir].birth == handover.taken
-            if movesRows(handover, isCopied: isRotation ? nil : isCopied) {
-                if !showsCopy(handover) { course.hasUsedAnswer = true }
-                return handover
-            }
-            guard table.end ?? .max > handover.taken else { continue }
-            // In an online schema change, the new table is filled before it gets the name. A table that is created with the name is empty.
-            if isCopied == nil, lives[handover.heir].birth != handover.taken {
-                course.replacement = handover.taken
-                return nil
-            }
-            course.reuse = handover.taken
-            // An online schema change may have replaced the table under its new name.
-            guard let last = table.handovers.last, last != handover, last.released >= count, movesRows(last, isCopied: isCopied) else {
-                return nil
-            }
-            return last
+    func passage(from stop: Stop) -> Passage {
+        memo.countWork()
+        let table = lives[stop.life]
+        var passage = Passage(course: Course(life: stop.life))
+        guard let handover = move(from: stop, noting: &passage.course) else {
+            passage.add(table, from: stop, before: .max)
+            return passage
         }
-        return nil
+        let heir = lives[handover.heir]
+        let end = max(handover.released, heir.birth ?? 0) + 1
+        passage.add(table, from: stop, before: end)
+        var isDefined = false
+        if let birth = heir.birth, heir.model == stop.life {
+            isDefined = true
+            if case let step = table.stepCount(before: birth), table.stepCount(before: end) > step {
+                passage.legs.append(.unknown(Gap("it was altered while its rows were copied", by: table.steps[step].statement)))
+            }
+        } else if heir.birth != nil, case .success = heir.origin {
+            isDefined = true
+        }
+        // If only the definition of today is known, the changes of the heir up to now are part of the difference between the two tables.
+        let stepCount = heir.stepCount(before: isDefined ? max(handover.taken, heir.filledAfter ?? 0) : handover.taken)
+        passage.legs.append(isDefined ? .copy(handover, stepCount: stepCount) : .copyToToday(handover))
+        passage.next = Stop(
+            life: handover.heir, name: handover.name, count: handover.taken + 1, firstStep: stepCount,
+            hasUsedAnswer: stop.hasUsedAnswer || !showsCopy(handover))
+        return passage
+    }
+
+    /// The handover by which the rows move to another table; nil if they stay. This notes in the course what other tables did with the names of
+    /// the table before that.
+    private func move(from stop: Stop, noting course: inout Course) -> Handover? {
+        let table = lives[stop.life]
+        // A table that has its name again was only put aside for a while.
+        guard table.end != nil || table.name != stop.name else { return nil }
+        func later(_ all: [Handover]) -> ArraySlice<Handover> { all[all.partitionPoint(where: { $0.taken >= stop.count })...] }
+        let end = table.end ?? .max
+        var reuse = later(table.reuses).first { $0.released >= stop.count }
+        var move: Handover?
+        for handover in later(table.handovers) where handover.released >= stop.count {
+            // The answer was given for the first swap. A later table that is created with the name is more likely a rotation.
+            if stop.hasUsedAnswer, lives[handover.heir].birth == handover.taken {
+                if handover.taken < (reuse?.taken ?? .max) { reuse = handover }
+            } else if movesRows(handover) {
+                move = handover
+                break
+            } else if end > handover.taken {
+                course.replacement = handover
+                break
+            }
+        }
+        if let reuse, reuse.taken < min(end, move?.taken ?? .max) { course.reuse = reuse }
+        return move
+    }
+
+    /// Whether the rows are known to stay in the former table. In an online schema change, the new table is filled before it gets the name.
+    /// A table that is created with the name is empty.
+    func leavesRows(_ handover: Handover) -> Bool {
+        !movesRows(handover) && (handover.isCopied == false || lives[handover.heir].birth == handover.taken)
     }
 
     /// Whether the rows are in the heir after a handover. The user's answer is for all swaps of a table. So it must not deny the copy of a tool
     /// for online schema changes, or the rows would be looked for in the table that the tool has put aside.
-    private func movesRows(_ handover: Handover, isCopied: Bool?) -> Bool {
+    private func movesRows(_ handover: Handover) -> Bool {
         if lives[handover.heir].isOfTool, showsCopy(handover) { return true }
-        return isCopied ?? showsCopy(handover)
+        return handover.isCopied ?? showsCopy(handover)
     }
 
     /// Whether the log shows that the rows of the former table were copied to the heir before it got the name.
@@ -113,24 +159,31 @@ extension TableLineage {
     }
 
     /// The handover that a table was being filled for at a position; nil if it was an ordinary table then.
-    ///
-    /// - Parameter isCopied: See ``course(of:named:after:isCopied:today:)``, for the table with a name.
-    func pendingHandover(to life: Int, named name: TableName, after count: Int, isCopied: (TableName) -> Bool?) -> Handover? {
+    func pendingHandover(to life: Int, named name: TableName, after count: Int) -> Handover? {
         let inherited = lives[life].inherited
         guard let next = inherited[inherited.partitionPoint(where: { $0.taken >= count })...].first else { return nil }
-        return isCopied(next.name) ?? (showsCopy(next) || ShadowName.isOfTool(name.table)) ? next : nil
+        return next.isCopied ?? (showsCopy(next) || ShadowName.isOfTool(name.table)) ? next : nil
+    }
+
+    /// The last handover to a table before a position, if the table got its copy of the rows only after it had got the name. The log does not
+    /// show where such a copy ends.
+    func handoverBeforeCopy(to life: Int, after count: Int) -> Handover? {
+        let table = lives[life]
+        guard let last = table.inherited[..<table.inherited.partitionPoint(where: { $0.taken >= count })].last else { return nil }
+        return last.isCopied == true && (table.filledAfter ?? 0) > last.taken ? last : nil
     }
 }
 
-extension TableLineage.Course {
-    /// Adds what happened to the table ``life`` while it had the rows.
-    fileprivate mutating func add(_ table: TableLineage.Life, steps: Range<Int>, statements: Range<Int>) {
-        if !steps.isEmpty { legs.append(.steps(life: life, steps)) }
+extension TableLineage.Passage {
+    /// Adds what happened to a table while it had the rows.
+    ///
+    /// - Parameter end: The first statement after that.
+    fileprivate mutating func add(_ table: TableLineage.Life, from stop: TableLineage.Stop, before end: Int) {
+        let stepCount = table.stepCount(before: end)
+        if stop.firstStep < stepCount { legs.append(.steps(life: stop.life, stop.firstStep..<stepCount)) }
         for (kind, all) in table.emptyings {
-            guard let last = all[..<all.partitionPoint(where: { $0 >= statements.upperBound })].last, statements.contains(last) else {
-                continue
-            }
-            emptyings[kind] = last
+            guard let last = all[..<all.partitionPoint(where: { $0 >= end })].last, last >= stop.count else { continue }
+            course.emptyings[kind] = last
         }
     }
 }

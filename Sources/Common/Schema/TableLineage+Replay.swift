@@ -3,7 +3,7 @@ import Synchronization
 /// Applies and undoes the steps of tables.
 ///
 /// A log may alter a table thousands of times, and each TABLE_MAP in between needs all steps before and after it. So the results are kept after
-/// every ``stride`` steps, and a question replays only the steps up to the next result that is known.
+/// every ``stride`` steps and at each copy of the table, and a question replays only the steps up to the next result that is known.
 extension TableLineage {
     static let stride = 8
 
@@ -30,16 +30,26 @@ extension TableLineage {
     final class Memo: Sendable {
         fileprivate let results = Mutex(Results())
 
-        /// How many questions were answered, and how many steps were applied or undone for them.
+        /// How many questions were answered, and how many steps and copies were passed for them.
         var workCount: Int { results.withLock { $0.workCount } }
+
+        func countWork() { results.withLock { $0.workCount += 1 } }
+        func course(from stop: Stop) -> Course? { results.withLock { $0.courses[stop] } }
+        func keep(_ course: Course, from stop: Stop) { results.withLock { $0.courses[stop] = course } }
+
+        /// Forgets the results that depend on the end of the log.
+        func forgetCourses() { results.withLock { ($0.courses, $0.courseEnds.layouts, $0.births) = ([:], [:], [:]) } }
     }
 
     fileprivate struct Results {
         /// If the results take more memory, by a rough estimate, they are forgotten.
         private static let maxBytes = 64 << 20
 
-        /// The columns at the end of some steps, by the columns at their beginning. Both lack their ``TableLayout/Past``.
-        var ends: [Start: Layouts] = [:]
+        var ends = Ends<Steps>()
+        var courseEnds = Ends<Stop>()
+        var courses: [Stop: Course] = [:]
+        /// The columns with which lives began, on the way back from today.
+        var births: [Int: Past] = [:]
         var trails: [Trail.Key: Trail] = [:]
         var workCount = 0
         var byteCount = 0
@@ -47,10 +57,33 @@ extension TableLineage {
         mutating func makeRoom() { if byteCount > Self.maxBytes { self = Results(workCount: workCount) } }
     }
 
-    fileprivate struct Start: Hashable {
+    fileprivate struct Steps: Hashable {
         var life: Int
-        var steps: Range<Int>
+        var indices: Range<Int>
+    }
+
+    fileprivate struct Start<Way: Hashable & Sendable>: Hashable {
+        var way: Way
         var layout: TableLayout
+    }
+
+    /// The columns at the end of a way, by the columns at its beginning. Both lack their ``TableLayout/Past``.
+    fileprivate struct Ends<Way: Hashable & Sendable> {
+        var layouts: [Start<Way>: Layouts] = [:]
+
+        /// Keeps the end for each start that was passed, and puts back what was removed there.
+        ///
+        /// - Returns: The estimated bytes of the new results.
+        mutating func keep(_ end: inout Layouts, for passed: [(start: Start<Way>, past: TableLayout.Past)]) -> Int {
+            var byteCount = 0
+            for (start, past) in passed.reversed() {
+                if layouts.updateValue(end, forKey: start) == nil { byteCount += start.layout.byteEstimate + end.byteEstimate }
+                guard case .success(var layout) = end else { continue }
+                layout.prepend(past)
+                end = .success(layout)
+            }
+            return byteCount
+        }
     }
 
     /// The columns of a life on the way back from one of its steps.
@@ -81,15 +114,58 @@ extension TableLineage {
     }
 
     /// The columns at the end of a course.
-    func applying(_ legs: [Leg], to layout: TableLayout) throws(Gap) -> TableLayout {
-        var layout = layout
-        for leg in legs {
-            switch leg {
-            case .steps(let life, let steps): layout = try memo.results.withLock { apply(steps, of: life, to: layout, &$0) }.get()
-            case .copy(let target, let statement): layout = try Self.copy(layout, to: target.get(), by: statement)
+    ///
+    /// - Parameter today: The columns of a table today.
+    func follow(_ layout: TableLayout, from first: Stop, today: (TableName) -> Past) -> Layouts {
+        var current = Layouts.success(layout)
+        var passed: [(start: Start<Stop>, past: TableLayout.Past)] = []
+        var passedBytes = 0
+        var next: Stop? = first
+        while let stop = next, case .success(var layout) = current {
+            if stop != first, passedBytes <= TableHistory.maxBytes {
+                let past = layout.removePast()
+                let start = Start(way: stop, layout: layout)
+                passed.append((start, past))
+                passedBytes += layout.byteEstimate
+                if let end = memo.results.withLock({ $0.courseEnds.layouts[start] }) {
+                    current = end
+                    break
+                }
             }
+            let passage = passage(from: stop)
+            do throws(Gap) {
+                for leg in passage.legs { layout = try applying(leg, to: layout, today: today) }
+                current = .success(layout)
+            } catch { current = .failure(error) }
+            next = passage.next
         }
-        return layout
+        guard !passed.isEmpty else { return current }
+        return memo.results.withLock { [current] results in
+            var end = current
+            results.makeRoom()
+            let byteCount = results.courseEnds.keep(&end, for: passed)
+            results.byteCount += byteCount
+            return end
+        }
+    }
+
+    private func applying(_ leg: Leg, to layout: TableLayout, today: (TableName) -> Past) throws(Gap) -> TableLayout {
+        switch leg {
+        case .steps(let life, let steps):
+            let end: Layouts = memo.results.withLock { apply(steps, of: life, to: layout, &$0) }
+            return try end.get()
+        case .unknown(let gap): throw gap
+        case .copyToToday(let handover): return try layout.copied(to: today(lives[handover.heir].name).layout.get(), by: handover.taken)
+        case .copy(let handover, let stepCount):
+            let heir = lives[handover.heir]
+            var copy = layout
+            let past = copy.removePast()
+            if heir.model != handover.former { copy = try copy.copied(to: heir.origin.get(), by: handover.taken) }
+            copy = try applying(.steps(life: handover.heir, 0..<stepCount), to: copy, today: today)
+            copy.mergeChanges(from: layout, to: heir, heir.steps[..<stepCount])
+            copy.prepend(past)
+            return copy
+        }
     }
 
     /// Later steps overwrite what earlier steps have noted about a column. So replays that begin at different steps soon have equal columns, and
@@ -97,17 +173,17 @@ extension TableLineage {
     private func apply(_ steps: Range<Int>, of life: Int, to layout: TableLayout, _ results: inout Results) -> Layouts {
         results.makeRoom()
         var current = Layouts.success(layout)
-        var passed: [(start: Start, past: TableLayout.Past)] = []
+        var passed: [(start: Start<Steps>, past: TableLayout.Past)] = []
         var passedBytes = 0
         for index in steps {
             guard case .success(var layout) = current else { break }
             if index % Self.stride == 0, steps.upperBound - index > Self.stride, passedBytes <= TableHistory.maxBytes {
                 let past = layout.removePast()
-                let start = Start(life: life, steps: index..<steps.upperBound, layout: layout)
+                let start = Start(way: Steps(life: life, indices: index..<steps.upperBound), layout: layout)
                 passed.append((start, past))
                 passedBytes += layout.byteEstimate
                 current = .success(layout)
-                if let end = results.ends[start] {
+                if let end = results.ends.layouts[start] {
                     current = end
                     break
                 }
@@ -115,37 +191,9 @@ extension TableLineage {
             current = current.applying(lives[life].steps[index])
             results.workCount += 1
         }
-        for (start, past) in passed.reversed() {
-            if results.ends.updateValue(current, forKey: start) == nil {
-                results.byteCount += start.layout.byteEstimate + current.byteEstimate
-            }
-            guard case .success(var layout) = current else { continue }
-            layout.prepend(past)
-            current = .success(layout)
-        }
+        let byteCount = results.ends.keep(&current, for: passed)
+        results.byteCount += byteCount
         return current
-    }
-
-    /// Treats a copy into another table as an ALTER TABLE that defines each column again.
-    private static func copy(_ layout: TableLayout, to target: TableLayout, by statement: Int) throws(Gap) -> TableLayout {
-        let names = Set(target.columns.map(\.key))
-        if let lost = layout.columns.first(where: { !$0.isHidden && !names.contains($0.key) }) {
-            throw Gap("the table that got its name has no column `\(lost.name)`", by: statement)
-        }
-        let known = Set(layout.columns.map(\.key))
-        var edits = [ColumnEdit(kind: .changeKey)]
-        var place = ColumnEdit.Place.first
-        for column in target.columns {
-            guard let definition = column.definition else { throw Gap("the definition of `\(column.name)` is not known", by: statement) }
-            var declared = DeclaredColumn(definition)
-            declared.hasCharset = true
-            declared.isNullable = !column.isMandatory
-            // The copy may have given any value to a new column.
-            declared.defaultValue = .changing
-            edits.append(ColumnEdit(kind: known.contains(column.key) ? .redefine(column.name, declared, place) : .add(declared, place)))
-            place = .after(column.name)
-        }
-        return try Layouts.success(layout).applying(Step(statement: statement, edits: .success(edits))).get()
     }
 
     // MARK: - Backwards
@@ -158,7 +206,7 @@ extension TableLineage {
         var past: Past
         while true {
             let table = lives[life]
-            past = table.end.map { Past(layout: .failure(Gap(Self.droppedUnseen, by: $0))) } ?? today(table.name)
+            past = table.end.map { Past(layout: .failure(Gap(Self.droppedUnseen, by: $0, remedy: .oldSchema))) } ?? today(table.name)
             past = undoing(bottom..<table.steps.count, Trail.Key(life: life, heir: life), from: past)
             guard case .failure = past.layout, let heir = table.twin, let birth = lives[heir].birth,
                 case let top = table.stepCount(before: birth), top >= bottom
@@ -169,8 +217,19 @@ extension TableLineage {
                 break
             }
             (life, bottom) = (heir, 0)
+            memo.countWork()
+            guard let known = memo.results.withLock({ $0.births[heir] }) else { continue }
+            past = known
+            break
         }
-        for (key, steps) in descents.reversed() { past = undoing(steps, key, from: past) }
+        for (index, descent) in descents.enumerated().reversed() {
+            past = undoing(descent.steps, descent.key, from: past)
+            guard index > 0 else { continue }
+            memo.results.withLock { results in
+                results.births[descent.key.life] = past
+                results.byteCount += past.layout.byteEstimate
+            }
+        }
         return past.layout
     }
 
@@ -252,7 +311,7 @@ extension Result<TableLayout, TableLineage.Gap> {
         case .failure(let gap): return .failure(gap)
         case .success(let edits):
             do throws(TableLayout.Misfit) { try change(&layout, edits) } catch {
-                return .failure(TableLineage.Gap(error.reason, by: step.statement))
+                return .failure(TableLineage.Gap(error.reason, by: step.statement, remedy: layout.isNumbered ? .schema : error.remedy))
             }
             return .success(layout)
         }

@@ -8,10 +8,12 @@ struct TableLineage: Sendable {
     struct Gap: Error, Hashable, Sendable {
         var reason: String
         var statement: Int?
+        var remedy: SchemaGap.Remedy
 
-        init(_ reason: String, by statement: Int? = nil) {
+        init(_ reason: String, by statement: Int? = nil, remedy: SchemaGap.Remedy = .none) {
             self.reason = reason
             self.statement = statement
+            self.remedy = remedy
         }
     }
 
@@ -47,14 +49,20 @@ struct TableLineage: Sendable {
         var model: Int?
         /// Whether its CREATE TABLE spells out the definition of ``model``, instead of saying LIKE.
         var repeatsModel = false
-        /// The table whose rows an online schema change copies into it, and the position from which it has rows.
+        /// The table whose rows an online schema change copies into it.
         var source: Int?
+        /// The position from which it has rows; nil if none were seen, or if they were not awaited.
         var filledAfter: Int?
         /// Whether gh-ost, pt-online-schema-change or LHM has created it as a copy of ``source``.
         var isOfTool = false
-        /// The names that it left to other tables, and those that it got from others, in the order in which they were taken.
+        var isOfGhost = false
+        /// The names that it left to tables which may have its rows, those that it left to other tables, and those that it got from others.
+        /// Each list is in the order in which the names were taken.
         var handovers: [Handover] = []
+        var reuses: [Handover] = []
         var inherited: [Handover] = []
+        /// What the user has said about its earlier names that no other table has taken, and the statements that renamed it.
+        var answers: [TableName: (statement: Int, isCopied: Bool)] = [:]
         /// The first table that has this one as its ``model`` and got one of its names.
         var twin: Int?
 
@@ -87,14 +95,18 @@ struct TableLineage: Sendable {
     /// Estimated bytes that all columns take in memory. Columns that several tables share are counted once.
     private(set) var byteCount = 0
     var former = FormerTables([])
+    /// Whether the rows of a table were copied to the next table with its name, according to the user; nil to let the log decide.
+    var isCopied: @Sendable (_ database: String, _ table: String) -> Bool? = { _, _ in nil }
+    /// Whether the first rows of every new table are awaited, because it may be such a copy.
+    var awaitsAllRows = false
     private var temporaries: Set<TemporaryName> = []
     /// The names of the tables that tools for online schema changes have created for their work.
     private(set) var shadows: Set<TableName> = []
-    /// The tables that have a ``Life/source``, but no rows yet.
+    /// The tables that may be copies, and have no rows yet.
     private(set) var unfilled: Set<Int> = []
     private(set) var memo = Memo()
 
-    static let unseen = Gap("the log does not have the statement that created the table")
+    static let unseen = Gap("the log does not have the statement that created the table", remedy: .schema)
 
     // MARK: - Who has a name
 
@@ -139,12 +151,16 @@ struct TableLineage: Sendable {
         return holder.after - 1
     }
 
+    /// Whether a statement has a name that meets a condition.
+    func hasName(where isMeant: (_ database: String, _ table: String) -> Bool) -> Bool {
+        databases.contains { database, tables in tables.holders.keys.contains { isMeant(database, $0) } }
+    }
+
     // MARK: - Statements
 
     /// Applies the actions of the statement with the number `index`. The numbers grow by one.
     mutating func take(_ actions: [TableStatement.Action], _ index: Int, threadID: UInt32) {
-        // A copy of the lineage may go on with other statements.
-        if !isKnownUniquelyReferenced(&memo) { memo = Memo() }
+        prepareChange()
         for action in actions { take(action, index, threadID: threadID) }
         // A name that a table has only in the middle of a statement does not count.
         for action in actions { if let name = action.tables.last { noteHandover(of: name, index) } }
@@ -153,6 +169,7 @@ struct TableLineage: Sendable {
     /// Notes that a trigger repeats the changes of one table in another one.
     mutating func takeTrigger(on source: TableName, into target: TableName, isOfTool: Bool) {
         guard source != target, let copy = holder(of: target), lives[copy].birth != nil, lives[copy].source == nil else { return }
+        prepareChange()
         let original = life(of: source)
         lives[copy].source = original
         unfilled.insert(copy)
@@ -165,7 +182,13 @@ struct TableLineage: Sendable {
     /// Notes that rows are written to a table after `count` statements, which are all up to now.
     mutating func takeRows(of name: TableName, after count: Int) {
         guard let life = holder(of: name), unfilled.remove(life) != nil else { return }
-        lives[life].filledAfter = count
+        prepareChange()
+        lives[life].filledAfter = lives[life].filledAfter ?? count
+    }
+
+    private mutating func prepareChange() {
+        // A copy of the lineage may go on with other statements.
+        if isKnownUniquelyReferenced(&memo) { memo.forgetCourses() } else { memo = Memo() }
     }
 
     private mutating func take(_ action: TableStatement.Action, _ index: Int, threadID: UInt32) {
@@ -190,6 +213,7 @@ struct TableLineage: Sendable {
             guard ShadowName.isOfGhost(name.table) else { return }
             lives[lives.count - 1].source = source
             lives[lives.count - 1].isOfTool = true
+            lives[lives.count - 1].isOfGhost = true
             unfilled.insert(lives.count - 1)
             shadows.formUnion([name, TableName(database: name.database, table: ShadowName.changelog(ofGhost: name.table))])
         case .alter(let name, let edits):
@@ -258,6 +282,7 @@ struct TableLineage: Sendable {
         var life = Life(name: name, origin: layout, latest: layout, lastChange: index)
         life.birth = index
         lives.append(life)
+        if awaitsAllRows { unfilled.insert(lives.count - 1) }
         hold(name, lives.count - 1, index)
     }
 
@@ -290,6 +315,7 @@ struct TableLineage: Sendable {
         if let other = holder(of: newName), other != life { end(other, index) }
         hold(name, nil, index)
         hold(newName, life, index)
+        if let answer = isCopied(name.database, name.table) { lives[life].answers[name] = (index, answer) }
         lives[life].name = newName
         lives[life].lastChange = index
     }
@@ -300,11 +326,26 @@ struct TableLineage: Sendable {
             let heir = last.life, let place = holders.dropLast().lastIndex(where: { $0.life != nil }), let former = holders[place].life,
             former != heir
         else { return }
-        let handover = Handover(name: name, former: former, heir: heir, released: holders[place + 1].after - 1, taken: index)
-        guard lives[former].handovers.last != handover else { return }
-        lives[former].handovers.append(handover)
+        if let known = lives[heir].inherited.last, known.former == former {
+            // At its next swap, a copy may be put aside under the name that its original had in the end. It gets no rows by that.
+            if known.name == name ? known.taken == index : lives[heir].source == former { return }
+        }
+        var handover = Handover(name: name, former: former, heir: heir, released: holders[place + 1].after - 1, taken: index)
+        lives[former].answers[name] = nil
+        handover.isCopied = answer(to: handover)
+        if leavesRows(handover) { lives[former].reuses.append(handover) } else { lives[former].handovers.append(handover) }
         lives[heir].inherited.append(handover)
         if lives[former].twin == nil, lives[heir].model == former { lives[former].twin = heir }
+    }
+
+    /// What the user has said about a handover. The user may name the table as it was called at the time of a change, before it was renamed.
+    private func answer(to handover: Handover) -> Bool? {
+        if let answer = isCopied(handover.name.database, handover.name.table) { return answer }
+        let former = lives[handover.former]
+        let earlier = former.answers.values.filter { $0.statement < handover.released }.max { $0.statement < $1.statement }
+        if let earlier { return earlier.isCopied }
+        let isCopy = former.inherited.last { $0.name == handover.name }?.isCopied == true
+        return isCopy && lives[handover.heir].birth != handover.taken ? true : nil
     }
 }
 

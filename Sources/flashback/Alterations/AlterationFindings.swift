@@ -17,8 +17,13 @@ final class AlterationFindings {
     private var singleByteColumns: Set<Subject> = []
     private var warnings: Set<String> = []
     let hasSchema: Bool
+    /// See ``Undo/usesDefaults``.
+    private let usesDefaults: Bool
 
-    init(hasSchema: Bool) { self.hasSchema = hasSchema }
+    init(hasSchema: Bool, usesDefaults: Bool) {
+        self.hasSchema = hasSchema
+        self.usesDefaults = usesDefaults
+    }
 
     func add(_ obstacle: Obstacle, at place: EventPlace) { obstacles[Subject(text: obstacle.reason)] = (obstacle, place) }
 
@@ -26,9 +31,7 @@ final class AlterationFindings {
 
     /// Adds the reason why no row of a table can be migrated.
     func add(_ refusal: MigrationRefusal, of column: String, in table: TableMapEvent, at place: EventPlace) {
-        add(
-            obstacle("\(Self.shown(column, table)) \(refusal.problem)", refusal, else: "leave the table out with --exclude-table"),
-            at: place)
+        add(obstacle("\(Self.shown(column, table)) \(refusal.problem)", refusal, else: Self.exclusionAdvice), at: place)
     }
 
     func add(_ finding: RowMigrator.Finding, in table: TableMapEvent, at place: EventPlace) {
@@ -42,14 +45,12 @@ final class AlterationFindings {
             let text = "\(column) has changed since then, the value \(finding.value) in \(row) \(refusal.problem)"
             let found = (obstacle(text, refusal, else: byHand), place)
             if finding.kind == .refused { obstacles[subject] = found } else { doubts[subject] = found }
+        case .unfilled where usesDefaults:
+            warn("\(column) was added, and restored rows get its default of today, because of --use-defaults\(Self.cause(refusal))")
         case .unfilled:
             let text = "\(column) was added, and the value that \(row) would have got in it \(refusal.problem)"
-            obstacles[subject] = (obstacle(text, refusal, else: byHand), place)
+            obstacles[subject] = (obstacle(text, refusal, else: Self.defaultsAdvice), place)
         case .singleBytes: singleByteColumns.insert(subject)
-        case .assumed:
-            warn(
-                "the character set that \(column) had is not known; values that look like ASCII are restored as such, which is wrong if it "
-                    + "was binary, ucs2, utf16, utf32 or swe7 (--old-schema shows it)\(Self.cause(refusal))")
         case .dropped: warn("\(column) is gone, so its old values are not restored\(Self.cause(refusal))")
         }
     }
@@ -67,9 +68,14 @@ final class AlterationFindings {
 
     // MARK: - Text
 
-    /// The ways on if the definition that a table had is not known, and if that of today is not.
-    fileprivate static let oldSchemaAdvice = "name an earlier dump of the table with --old-schema"
+    fileprivate static let exclusionAdvice = "leave the table out with --exclude-table"
     fileprivate static let schemaAdvice = "name the server, or a dump of today's table, with --schema"
+    private static let defaultsAdvice = "use sql output or --apply with --use-defaults, to give such rows the default of today"
+
+    /// The way on if the definition that a table had is not known.
+    fileprivate static func oldSchemaAdvice(hasSchema: Bool) -> String {
+        hasSchema ? "name an earlier dump of the table with --old-schema" : "\(schemaAdvice), and an earlier dump with --old-schema"
+    }
 
     private static func shown(_ column: String, _ table: TableMapEvent) -> String { "`\(column)` of `\(table.database)`.`\(table.table)`" }
 
@@ -80,8 +86,8 @@ final class AlterationFindings {
         let advice =
             switch refusal.remedy {
             case .none: other
-            case .oldSchema where hasSchema: Self.oldSchemaAdvice
-            case .oldSchema, .schema: Self.schemaAdvice
+            case .oldSchema: Self.oldSchemaAdvice(hasSchema: hasSchema)
+            case .schema: hasSchema ? other : Self.schemaAdvice
             case .sql: "use sql output or --apply"
             }
         return Obstacle(
@@ -92,7 +98,12 @@ final class AlterationFindings {
 extension SchemaGap {
     /// The way on, as the end of a reason.
     func advice(hasSchema: Bool) -> String {
-        guard hasSchema else { return "; \(AlterationFindings.schemaAdvice)" }
-        return isOfPosition ? "; \(AlterationFindings.oldSchemaAdvice)" : "; leave the table out with --exclude-table"
+        switch remedy {
+        case .named: ""
+        case .oldSchema: "; \(AlterationFindings.oldSchemaAdvice(hasSchema: hasSchema))"
+        case .schema where !hasSchema: "; \(AlterationFindings.schemaAdvice)"
+        case .schema: "; name a schema that has the table, or \(AlterationFindings.exclusionAdvice)"
+        case .none: "; \(AlterationFindings.exclusionAdvice)"
+        }
     }
 }

@@ -14,18 +14,18 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     private let migrator = RowMigrator()
     private var format: FileFormat?
     private var place: EventPlace?
-    /// The tables by their ids. `table` is nil if there is nothing to examine: the table was not altered, or is in ``blockedTables``.
+    /// The tables by their ids. `table` is nil if the table is in ``blockedTables``.
     private var tables: [UInt64: (plan: RowPlan, table: (lost: Obstacle?, moved: MovedRows)?)] = [:]
 
     init(
-        _ findings: AlterationFindings, for target: TableMigration.Target, _ history: TableHistory, blockedTables: Set<String>,
+        _ findings: AlterationFindings, _ migrations: TableMigrations, _ history: TableHistory, blockedTables: Set<String>,
         findsRows: Bool
     ) {
         self.findsRows = findsRows
         self.findings = findings
         self.history = history
         self.blockedTables = blockedTables
-        migrations = TableMigrations(for: target)
+        self.migrations = migrations
     }
 
     mutating func enter(_ format: FileFormat) {
@@ -58,15 +58,15 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
         if let known = tables[id], known.plan === plan { return known.table }
         let map = plan.table
         let isBlocked = blockedTables.contains("`\(map.database)`.`\(map.table)`")
-        let table =
-            isBlocked
-            ? nil
-            : map.fate.map { fate in
+        var table: (lost: Obstacle?, moved: MovedRows)?
+        if !isBlocked {
+            let rows = history.whereabouts(database: map.database, table: map.table, since: order)
+            let lost = map.fate.flatMap { fate in
                 let cause = history.lastChange(database: map.database, table: map.table, since: order)
-                let rows = history.whereabouts(database: map.database, table: map.table, since: order)
-                let lost = Self.obstacle(map, fate, hasSchema: findings.hasSchema, cause: cause)
-                return (lost: lost, moved: MovedRows(map, rows, findsRows: findsRows))
+                return Self.obstacle(map, fate, rows, hasSchema: findings.hasSchema, cause: cause)
             }
+            table = (lost, MovedRows(map, rows, findsRows: findsRows))
+        }
         tables[id] = (plan, table)
         return table
     }
@@ -74,17 +74,19 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     /// Why no change of a table can be undone; nil if the table still exists.
     ///
     /// - Parameter cause: The last statement that changed the table.
-    private static func obstacle(_ map: TableMapEvent, _ fate: TableFate, hasSchema: Bool, cause: LoggedStatement?) -> Obstacle? {
+    private static func obstacle(
+        _ map: TableMapEvent, _ fate: TableFate, _ rows: Whereabouts, hasSchema: Bool, cause: LoggedStatement?
+    ) -> Obstacle? {
         let name = "`\(map.database)`.`\(map.table)`"
         switch fate {
         case .exists: return nil
         case .dropped(let statement, nil): return Obstacle(reason: "\(name) is gone: \(statement)")
         case .dropped(let statement, let other?): return MovedRows.obstacle(to: map, droppedBy: statement, recreatedBy: other)
-        case .replaced(let statement): return MovedRows.obstacle(to: map, replacedBy: statement)
+        case .replaced(let statement): return MovedRows.obstacle(to: map, rows, replacedBy: statement)
         case .unknown(let gap):
             let statement = gap.statement == nil ? cause.map { ": \($0)" } ?? "" : ""
             let advice = gap.advice(hasSchema: hasSchema)
-            return Obstacle(reason: "it is not known whether \(name) still exists: \(gap)\(statement)\(advice)", needsSchema: true)
+            return Obstacle(reason: "it is not known what became of \(name): \(gap)\(statement)\(advice)", needsSchema: true)
         }
     }
 

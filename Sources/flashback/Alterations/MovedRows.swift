@@ -2,9 +2,10 @@ import Common
 
 /// The obstacles and warnings for a table whose rows were removed, moved or copied without row events after the changes that are undone.
 struct MovedRows {
-    /// Obstacles to undoing any change, and to finding a row as the change left it.
+    /// Obstacles to undoing any change, to finding a row as the change left it, and to undoing an INSERT.
     private var ofAll: [Obstacle] = []
     private var ofOldRows: [Obstacle] = []
+    private var ofInserts: [Obstacle] = []
     /// To report if any change of the table is undone.
     private(set) var warnings: [String] = []
 
@@ -16,6 +17,13 @@ struct MovedRows {
                 Obstacle(
                     reason: "the rows of \(name) are copies from the table whose name it took: \(statement); leave them out with "
                         + "--exclude-table \(map.pattern)"))
+        }
+        if let statement = rows.swappedInEmptyBy {
+            ofInserts.append(
+                Obstacle(
+                    reason: "rows that were inserted into \(name) may be copies from the table whose name it took: \(statement); leave the "
+                        + "copying out with --exclude-gtid or --stop-position, and first undo later INSERTs in a run without --rows-copied")
+            )
         }
         if let statement = rows.truncatedBy { ofOldRows.append(Obstacle(reason: "\(name) was emptied after the change: \(statement)")) }
         if let statement = rows.exchangedBy, !findsRows {
@@ -30,18 +38,21 @@ struct MovedRows {
         if let statement = rows.nameReusedBy, let database = rows.database, let table = rows.table {
             warnings.append(
                 "changes of \(name) are undone in `\(database)`.`\(table)`, which is its name today, and not in the table that took its "
-                    + "old name: \(statement); if the rows were copied to that table, add --rows-copied \(map.pattern)")
+                    + "old name: \(statement); if the rows were copied to that table, add --rows-copied \(rows.takenPattern(map))")
         }
     }
 
-    func obstacles(to action: RowsEvent.Action) -> [Obstacle] { action == .delete ? ofAll : ofAll + ofOldRows }
+    func obstacles(to action: RowsEvent.Action) -> [Obstacle] {
+        action == .delete ? ofAll : ofAll + ofOldRows + (action == .insert ? ofInserts : [])
+    }
 
     /// The obstacle if a table was renamed, and an existing table took its name.
-    static func obstacle(to map: TableMapEvent, replacedBy statement: LoggedStatement) -> Obstacle {
-        Obstacle(
+    static func obstacle(to map: TableMapEvent, _ rows: Whereabouts, replacedBy statement: LoggedStatement) -> Obstacle {
+        let pattern = rows.takenPattern(map)
+        return Obstacle(
             reason:
                 "another table took the name of `\(map.database)`.`\(map.table)`, and it is not known whether the rows were copied to it: "
-                + "\(statement); if they were, add --rows-copied \(map.pattern), and if not, --rows-not-copied \(map.pattern)")
+                + "\(statement); if they were, add --rows-copied \(pattern), and if not, --rows-not-copied \(pattern)")
     }
 
     static func obstacle(to map: TableMapEvent, droppedBy statement: LoggedStatement, recreatedBy other: LoggedStatement) -> Obstacle {
@@ -51,10 +62,21 @@ struct MovedRows {
     }
 }
 
+extension Whereabouts {
+    /// The name that another table took, for `--rows-copied`. The table may have been renamed before that.
+    fileprivate func takenPattern(_ map: TableMapEvent) -> String {
+        takenName.map { TableName(database: $0.database, table: $0.table).pattern } ?? map.pattern
+    }
+}
+
 extension TableMapEvent {
+    fileprivate var pattern: String { TableName(database: database, table: table).pattern }
+}
+
+extension TableName {
     /// The table as the value of an option such as `--table`, for a shell.
-    var pattern: String {
+    fileprivate var pattern: String {
         let isPlain = (database + table).allSatisfy { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
-        return isPlain ? "\(database).\(table)" : "'\(TableName(database: database, table: table).quoted.replacing("'", with: #"'\''"#))'"
+        return isPlain ? "\(database).\(table)" : "'\(quoted.replacing("'", with: #"'\''"#))'"
     }
 }

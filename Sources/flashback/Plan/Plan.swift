@@ -17,6 +17,8 @@ struct Plan {
     var laterChange: String?
     /// The changes of tables.
     var history: TableHistory?
+    /// The statements that give names to columns; nil with a schema, and until all of them are known.
+    var naming: TableHistory?
     /// The tables whose changes are left out. Copies of the plan share them.
     let shadows = ShadowTables()
     /// For a ``Rewind``: the XIDs of the transactions that are selected, prepared, and not ended.

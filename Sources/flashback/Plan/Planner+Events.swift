@@ -4,8 +4,7 @@ import Common
 extension Planner {
     /// Takes a statement that is kept, while no change before it is undone. The statement may define a table that is changed later.
     mutating func takeDefinition(_ header: EventHeader, _ walk: inout FileWalk) throws(CodecError) {
-        // With a schema, all statements were read before.
-        guard schema == nil, header.type == .query || header.type == .queryCompressed else { return }
+        guard !hasAllDefinitions, header.type == .query || header.type == .queryCompressed else { return }
         let (offset, checksum, gtid) = (walk.reader.offset, walk.reader.checksum, transaction.name)
         if header.type == .queryCompressed {
             guard try walk.loadStatement() else { return }

@@ -22,13 +22,13 @@ extension Planner {
             return block(at: offset, input, error.reason)
         }
         let match = schema?.match(&map, at: input.place.order(at: offset))
-        if schema == nil, needsNames, options.rows.conditions.isEmpty, !UndoTable.knowsNames(of: map) {
+        if schema == nil, needsNames || hasAllDefinitions, !UndoTable.knowsNames(of: map) {
             // The log itself may have the CREATE TABLE.
             try? definitions.history.complete(&map, at: input.place.order(at: offset))
         }
         let isSequence = isMariaDB && SequenceTable.matches(map) == true
         let wanted = isSequence || RunProgress.isTable(map) ? WantedRows.nothing : options.rows.take(map)
-        if schema == nil { definitions.take(map) }
+        if !hasAllDefinitions { definitions.take(map) }
         let isShadow = leavesOutShadow(map)
         let keys = schema?.foreignKeys(to: map, at: input.place.order(at: offset)) ?? ForeignKeysToTable()
         let table = MappedTable(

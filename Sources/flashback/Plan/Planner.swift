@@ -23,8 +23,12 @@ struct Planner: ~Copyable {
 
     var tables = MappedTables()
     var undone = UndoneTables()
-    /// What the statements up to now did to tables. With a schema, this was found out before.
+    /// What the statements up to now did to tables. With a schema, this stays empty.
     var definitions: DefinitionLog
+    /// Whether all statements that define tables were read before the first row: for the schema, or into ``definitions``.
+    private(set) var hasAllDefinitions: Bool
+    /// Why ``definitions`` lack the statements of some files; nil if no such file is known.
+    var definitionGap: String?
     /// Whether it was reported that a kept change of unknown effect may have changed undone rows.
     var hasReportedKept = false
 
@@ -41,7 +45,15 @@ struct Planner: ~Copyable {
         self.options = options
         renames = !options.rewrite.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
+        hasAllDefinitions = options.schema != nil
         list = StretchList(blockBytes: options.blockBytes, hand: hand)
+    }
+
+    /// Reads all statements that define tables. It must be called before the first file is entered.
+    mutating func readDefinitions(in sources: [DefinitionWalk.Source]) {
+        let read = DefinitionWalk.read(sources, into: definitions, meter: nil)
+        (definitions, definitionGap, hasAllDefinitions) = (read.log, read.gap, true)
+        plan.naming = definitions.history
     }
 
     /// Begins a file.
@@ -138,7 +150,13 @@ struct Planner: ~Copyable {
                 "rows come back under new keys: whether other rows refer to the old ones is not known (\(Cascades.advice(schema)))")
         }
         if !options.mustBeTail, let next = order.nextFile {
-            verdict.warn("the binlog continues in \(next.name), which is not among the inputs: its changes are not taken into account")
+            verdict.warn(
+                "the binlog continues in \(next.name), which is not among the inputs: it is not known whether the same rows were changed "
+                    + "again there")
+        }
+        if !options.mustBeTail, let definitionGap {
+            verdict.warn(
+                "\(definitionGap): if tables were altered there, values may get into the wrong columns; add that file, or --schema")
         }
     }
 }

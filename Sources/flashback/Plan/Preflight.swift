@@ -18,6 +18,8 @@ struct Preflight: ~Copyable {
     /// Whether the current file has events of a transaction whose beginning was not read, and this was judged.
     var hasTakenRest = false
     private var matches: TransactionMatches
+    /// The last input, if it is a file that may have others beside it.
+    private var lastFile: String?
     /// Counts the bytes that were read.
     var meter: ProgressMeter?
     /// Only transactions that begin at this byte of the current file or after it are undone.
@@ -40,6 +42,9 @@ struct Preflight: ~Copyable {
     mutating func read(_ input: String, from start: UInt64, to stop: UInt64?, _ inputs: SeekableInputs) throws(ToolError) {
         self.start = start
         self.stop = stop
+        let file = InputKind(of: input) != .directory && FileIdentity(input) != nil ? input : nil
+        if let file { takeDefinitions(before: file) }
+        lastFile = file
         try inputs.forEachFile(of: input) { (file) throws(ToolError) in
             let goesOn = try read(file)
             self.start = 0
@@ -52,6 +57,7 @@ struct Preflight: ~Copyable {
     mutating func end() throws(ToolError) {
         abandonSplit(before: nil)
         try checkUndecidedXA()
+        takeDefinitions(before: nil)
         planner.end(order)
         // With --not-in, the filter is not the user's.
         guard !options.mustBeTail else { return }
@@ -59,6 +65,18 @@ struct Preflight: ~Copyable {
     }
 
     // MARK: - Files
+
+    /// Takes the statements that define tables from the files after the last input, which are not inputs themselves. Without them, values
+    /// would be restored to the places that their columns had before an ALTER TABLE.
+    ///
+    /// - Parameter next: The next input; nil for the end of the log.
+    private mutating func takeDefinitions(before next: String?) {
+        guard !planner.hasAllDefinitions, let lastFile else { return }
+        let read = DefinitionWalk.read(after: lastFile, before: next, named: order.nextFile?.name, into: planner.definitions)
+        planner.definitions = read.log
+        // ``InputOrder`` reports files that are missing between two inputs.
+        if next == nil { planner.definitionGap = read.gap }
+    }
 
     /// Reads one file.
     ///

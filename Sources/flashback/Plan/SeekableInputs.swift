@@ -95,8 +95,8 @@ final class SeekableInputs {
         return SeekableInput(file, copy: consume copy)
     }
 
-    /// Finds out how the schema's tables were altered, before any row is read. Inputs that can be read only once are copied first.
-    func followDefinitions(in inputs: [String], for schema: SchemaStore) throws(ToolError) {
+    /// The files in which statements that define tables can be read before any row. Inputs that can be read only once are copied first.
+    func definitionSources(of inputs: [String]) throws(ToolError) -> [DefinitionWalk.Source] {
         var sources: [DefinitionWalk.Source] = []
         for input in inputs where copies[input] == nil {
             guard !InputKind.isReadableTwice(input) || CompressedFile.isReadable(input) else {
@@ -111,7 +111,7 @@ final class SeekableInputs {
             sources += copied.map { .copy(of: $0.path, at: $0.readPath) }
             copies[input] = copied
         }
-        schema.follow(sources, meter: meter, logLine: options.logLine)
+        return sources
     }
 
     /// Reports how much was copied.

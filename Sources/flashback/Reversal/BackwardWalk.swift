@@ -9,6 +9,8 @@ struct WalkOptions: Sendable {
     var schema: SchemaStore?
     /// The changes of tables, when all of them are known.
     var history: TableHistory?
+    /// The statements that give names to columns, without a schema.
+    var naming: TableHistory?
     var shadows = ShadowTables()
     /// What the rows of altered tables are migrated for.
     var target = TableMigration.Target.sql
@@ -18,6 +20,8 @@ struct WalkOptions: Sendable {
     var blockBytes = BlockList.defaultBlockBytes
     /// Whether tables that no schema describes are taken to depend on the time zone.
     var hasWriterZone = false
+    /// See ``Undo/usesDefaults``.
+    var usesDefaults = false
 }
 
 /// Reads stretches from the last block to the first, and passes on their events from the last to the first.
@@ -67,21 +71,19 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private final class Definitions {
         private let schema: SchemaStore?
         private let history: TableHistory?
-        /// Whether the statements of the log take the place of a schema. They are not known yet when ``Examination`` selects rows by their
-        /// values, and all passes must select the same rows.
-        private let usesLog: Bool
+        private let naming: TableHistory?
         private let hasWriterZone: Bool
 
         init(_ options: WalkOptions) {
             schema = options.schema
             history = options.history
-            usesLog = options.schema == nil && options.filter.conditions.isEmpty
+            naming = options.naming
             hasWriterZone = options.hasWriterZone
         }
 
         func complete(_ map: inout TableMapEvent, at order: UInt64) {
             _ = schema?.match(&map, at: order)
-            if usesLog, !UndoTable.knowsNames(of: map) { try? history?.complete(&map, at: order) }
+            if let naming, !UndoTable.knowsNames(of: map) { try? naming.complete(&map, at: order) }
             map.fate = history?.change(of: map, at: order)
             if schema?.markUses(in: &map) != true, hasWriterZone { map.markAllTimestamps() }
         }
@@ -109,7 +111,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         hasConditions = !options.filter.conditions.isEmpty
         renames = !options.rewrite.isEmpty
         definitions = Definitions(options)
-        migrations = TableMigrations(for: options.target)
+        migrations = TableMigrations(for: options.target, knowsZone: options.hasWriterZone)
         let format = FormatDescriptionEvent(serverVersion: "", postHeaderLengths: [], checksum: nil)
         decoder = RowDecoder(format: format, namesLabels: true)
         layout = EventLayout(format)
@@ -337,7 +339,8 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         do throws(CodecError) {
             try migrator.migrate(event, header, plan, flagsOffset: layout.rowFlagsOffset(header.type), by: migration)
         } catch { throw Self.damage(error) }
-        if let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled }) {
+        let usesDefaults = options.usesDefaults
+        if let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled && !usesDefaults }) {
             // ``AlterationOutput`` has found nothing in the same rows.
             throw ToolError(.damaged, file: "", "the input has changed: a value of `\(finding.column)` \(finding.refusal.problem)")
         }

@@ -14,7 +14,9 @@ struct SchemaLog {
     /// A log of a server that may not have said whether it ignores letter case.
     init(today: String = "", ignoresCase: Bool?, isCopied: Bool? = nil) throws {
         let tables = try TableSchema.tables(parsing: Array("USE d; \(today)".utf8))
-        history = TableHistory(today: tables, ignoresCase: ignoresCase) { _, table in table == "t" ? isCopied : nil }
+        history = TableHistory(today: tables, ignoresCase: ignoresCase, expectsCopies: isCopied == true) { _, table in
+            table == "t" ? isCopied : nil
+        }
     }
 
     /// Adds statements. `rows x` stands for a TABLE_MAP of the table `x`.

@@ -164,7 +164,55 @@ import Testing
         #expect(log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0) == "u: a; b")
     }
 
+    @Test func `gh-ost does not copy a column that its ALTER drops and adds again`() throws {
+        let statements = ["CREATE TABLE _t_gho LIKE t", "ALTER TABLE _t_gho DROP b, ADD b INT", "rows _t_gho"]
+        var log = try SchemaLog(ignoresCase: false)
+        log.add(all: statements + ["RENAME TABLE t TO _t_del, _t_gho TO t"])
+        #expect(log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0) == "t: a; dropped by #2")
+    }
+
     // MARK: - Growth
+
+    @Test("ten times the swaps need at most fifteen times the work", arguments: ["ADD INDEX (a)", "MODIFY b INT COMMENT 'x'", ""])
+    func swaps(change: String) throws {
+        let ghost = [
+            "CREATE TABLE _t_gho LIKE t", "ALTER TABLE _t_gho \(change)", "rows _t_gho", "RENAME TABLE t TO _t_del, _t_gho TO t",
+            "DROP TABLE _t_del",
+        ]
+        // Two tables take turns, and each keeps its rows.
+        let turns = [String](repeating: "RENAME TABLE t TO x, u TO t, x TO u", count: 2)
+        func work(_ rounds: Int) throws -> Int {
+            var log = try SchemaLog(today: "CREATE TABLE t (\(Self.two))", ignoresCase: false, isCopied: false)
+            let orders = (0..<rounds).map { _ -> UInt64 in
+                log.add(all: change.isEmpty ? turns : ghost)
+                return log.order
+            }
+            let map = try TableMapEvent.mapping("t", Self.two)
+            for order in orders + orders.reversed() { #expect(log.fate(of: map, at: order).hasPrefix("t: a; b")) }
+            return log.history.workCount
+        }
+        #expect(try work(300) <= 15 * work(30))
+    }
+
+    @Test(
+        "a column keeps few stages, however often it is altered",
+        arguments: [
+            (["INT UNSIGNED", "INT"], true), (["INT NOT NULL", "VARCHAR(20)", "DECIMAL(9)"], true),
+            // Each round reads the bytes of the last one as another text.
+            (["VARCHAR(9) CHARSET latin1", "VARBINARY(9)", "VARCHAR(9) CHARSET utf8mb4"], false),
+        ])
+    func stages(types: [String], isFollowed: Bool) throws {
+        var log = try SchemaLog(ignoresCase: false)
+        for number in 0..<600 { log.add("ALTER TABLE t MODIFY b \(types[number % types.count])") }
+        guard case .exists(let today) = log.history.fate(of: try .mapping("t", Self.two, isFull: true), at: 0) else {
+            Issue.record("the table is not followed")
+            return
+        }
+        let stages = today.columns[1].stages
+        #expect(stages.count <= (isFollowed ? 5 * types.count : 128))
+        #expect(stages.allSatisfy { $0.declared != nil } == isFollowed)
+        #expect(stages.last?.statement.order == 600)
+    }
 
     @Test(
         "ten times the ALTERs need at most fifteen times the work",
