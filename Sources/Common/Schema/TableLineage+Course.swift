@@ -153,7 +153,7 @@ extension TableLineage {
     }
 
     /// Whether the log shows that the rows of the former table were copied to the heir before it got the name.
-    private func showsCopy(_ handover: Handover) -> Bool {
+    func showsCopy(_ handover: Handover) -> Bool {
         let heir = lives[handover.heir]
         return heir.source == handover.former && heir.filledAfter ?? .max <= handover.taken
     }

@@ -328,7 +328,7 @@ struct TableLineage: Sendable {
         else { return }
         if let known = lives[heir].inherited.last, known.former == former {
             // At its next swap, a copy may be put aside under the name that its original had in the end. It gets no rows by that.
-            if known.name == name ? known.taken == index : lives[heir].source == former { return }
+            if known.name == name ? known.taken == index : showsCopy(known) { return }
         }
         var handover = Handover(name: name, former: former, heir: heir, released: holders[place + 1].after - 1, taken: index)
         lives[former].answers[name] = nil
