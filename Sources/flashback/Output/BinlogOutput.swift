@@ -127,9 +127,14 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     /// The status variable of sql_mode with NO_AUTO_VALUE_ON_ZERO, which is needed to insert a row whose AUTO_INCREMENT column is 0.
     private static let sqlMode: [UInt8] = [1, 0, 0, 8, 0, 0, 0, 0, 0]
 
+    /// The status variable of character sets, with utf8mb4_general_ci for the client, the connection and the server. MySQL 5.7 reads the
+    /// expressions of generated columns in the character set of the session that opens the table.
+    private static let charsets: [UInt8] = [4, 45, 0, 45, 0, 45, 0]
+    private static let status = sqlMode + charsets
+
     /// A BEGIN by thread 0, with an execution time of 0 seconds, without a database, and with error 0.
     private static let begin: [UInt8] =
-        [UInt8](repeating: 0, count: 4 + 4 + 1 + 2) + [UInt8(sqlMode.count), 0] + sqlMode + [0] + Array("BEGIN".utf8)
+        [UInt8](repeating: 0, count: 4 + 4 + 1 + 2) + [UInt8(status.count), 0] + status + [0] + Array("BEGIN".utf8)
 
     /// A new event, with space for its checksum.
     private func made(_ type: EventType, flags: EventFlags = [], _ body: [UInt8]) -> [UInt8] {
