@@ -29,7 +29,8 @@ extension MySQLConnection {
                 places[[values[0], values[1]]] = place
                 tables.append(TableSchema(database: values[0], name: values[1]))
             }
-            tables[place].columns.append(try column(values[2], values[3], charset: values[4], extra: values[5].uppercased()))
+            let column = try column(values[2], values[3], of: tables[place], charset: values[4], extra: values[5].uppercased())
+            tables[place].columns.append(column)
             if values[6] == "NO" { tables[place].mandatoryColumns.insert(values[2]) }
         }
         for row in keys.rows.indices {
@@ -95,6 +96,7 @@ extension MySQLConnection {
                 + "FROM information_schema.STATISTICS WHERE \(isOfUser)")
         for row in indexed {
             guard let place = places[[row[0], row[1]]] else { continue }
+            if row[2].isEmpty { tables[place].mentions.hasFunctionalIndex = true }
             tables[place].mentions.inIndexes.insert(row[2].lowercased())
             if isMariaDB, row[3] == "1" { tables[place].mentions.hashKeyCount += 1 }
         }
@@ -131,10 +133,19 @@ extension MySQLConnection {
         return result.rows.indices.map { row in result.columns.indices.map { result.text(row: row, column: $0) ?? "" } }
     }
 
-    private func column(_ name: String, _ type: String, charset: String, extra: String) throws(ClientError) -> ColumnSchema {
+    private func column(
+        _ name: String, _ type: String, of table: TableSchema, charset: String, extra: String
+    ) throws(ClientError) -> ColumnSchema {
         var column: ColumnSchema
         do { column = try ColumnSchema(name: name, columnType: type) } catch {
-            throw ClientError(.malformed, at: endpoint, "the type of a column cannot be read: \(error.reason)")
+            // MySQL 5.7 cuts the type off at a label that is not valid text, as after CONVERT TO CHARACTER SET. SHOW has the whole list.
+            let quoted = [table.database, table.name].map { "`\($0.replacing("`", with: "``"))`" }.joined(separator: ".")
+            let shown = try? texts("SHOW CREATE TABLE \(quoted)").first?.last
+            let tables = try? TableSchema.tables(parsing: Array((shown ?? "").utf8))
+            guard let whole = tables?.first?.columns.first(where: { $0.name == name }) else {
+                throw ClientError(.malformed, at: endpoint, "the type of a column cannot be read: \(error.reason)")
+            }
+            column = whole
         }
         column.charset = Charset(name: charset)
         column.isVirtual = extra.contains("VIRTUAL GENERATED")

@@ -38,12 +38,13 @@ package struct WriterZone: Hashable, Sendable {
     /// If a zone turns its clocks back, two instants have the same local time, and a server stores the first one. So a row with a
     /// TIMESTAMP near such a change gets a fixed offset: the one that the zone has at the row's first TIMESTAMP.
     ///
-    /// - Parameter instants: The row's TIMESTAMPs in seconds since 1970, without zeros.
-    fileprivate func appendSetting(for instants: [UInt64], to sink: inout ByteSink) {
-        guard variesByRow, let first = instants.first else { return sink.append(utf8: setting) }
+    /// If expressions also read a TIMESTAMP with another offset, the fixed one is wrong for it. Then the row keeps the zone, unless it needs
+    /// the second instant of a local time. In that case an index could be damaged unnoticed, so the setting for such a table fails.
+    fileprivate func appendSetting(for instants: [RowInstant], _ table: ZonedTable, to sink: inout ByteSink) {
+        guard variesByRow, let first = instants.first?.seconds else { return sink.append(utf8: setting) }
         let shift = UInt64(Self.maxShiftHours * 3600)
         sink.append("SET @@SESSION.time_zone=IF(")
-        for (index, instant) in instants.enumerated() {
+        for (index, instant) in instants.lazy.map(\.seconds).enumerated() {
             if index > 0 { sink.append(" OR ") }
             append(localTimeAt: max(instant, shift + 1) - shift, to: &sink)
             sink.append("+INTERVAL ")
@@ -51,12 +52,57 @@ package struct WriterZone: Hashable, Sendable {
             sink.append(" HOUR>")
             append(localTimeAt: max(instant, shift + 1) + shift, to: &sink)
         }
-        // TIME_FORMAT writes the sign of a negative time before everything else.
-        sink.append(",REPLACE(TIME_FORMAT(")
-        appendOffset(at: first, to: &sink)
-        sink.append(",'+%H:%i'),'-+','-'),")
+        sink.append(",")
+        if instants.dropFirst().contains(where: \.isZoned) {
+            appendChoice(for: instants, table, to: &sink)
+        } else {
+            appendFixedZone(at: first, to: &sink)
+        }
+        sink.append(",")
         sink.append(utf8: expression)
         sink.append(")")
+    }
+
+    /// Appends an expression for the zone of a row in which expressions read several instants.
+    private func appendChoice(for instants: [RowInstant], _ table: ZonedTable, to sink: inout ByteSink) {
+        let first = instants[0].seconds
+        sink.append("CASE WHEN 1")
+        for instant in instants.dropFirst() where instant.isZoned {
+            sink.append(" AND ")
+            appendOffset(at: first, to: &sink)
+            sink.append("=")
+            appendOffset(at: instant.seconds, to: &sink)
+        }
+        sink.append(" THEN ")
+        appendFixedZone(at: first, to: &sink)
+        sink.append(" WHEN 1")
+        for instant in instants where instant.isExact {
+            sink.append(" AND CONVERT_TZ(")
+            append(localTimeAt: instant.seconds, to: &sink)
+            sink.append(",")
+            sink.append(utf8: expression)
+            sink.append(",'+00:00')='")
+            sink.append(secondsSince1970: instant.seconds)
+            sink.append("'")
+        }
+        sink.append(" THEN ")
+        sink.append(utf8: expression)
+        sink.append(" ELSE ")
+        // The server's error quotes up to 64 characters of a zone that it does not know.
+        if table.hasComputedIndex {
+            sink.append("'a row needs two offsets; apply it from a binlog'")
+        } else {
+            appendFixedZone(at: first, to: &sink)
+        }
+        sink.append(" END")
+    }
+
+    /// Appends an expression for the offset at an instant, as a value for `time_zone`.
+    private func appendFixedZone(at instant: UInt64, to sink: inout ByteSink) {
+        // TIME_FORMAT writes the sign of a negative time before everything else.
+        sink.append("REPLACE(TIME_FORMAT(")
+        appendOffset(at: instant, to: &sink)
+        sink.append(",'+%H:%i'),'-+','-')")
     }
 
     /// Appends an expression for the zone's offset from UTC, as a TIME.
@@ -86,7 +132,7 @@ package struct SessionZone {
     private var current: WriterZone? = .utc { didSet { isUTC = current == .utc } }
     /// The same as `current == .utc`. This is checked for every event, and comparing strings would take long.
     private var isUTC = true
-    private var instants: [UInt64] = []
+    private var instants: [RowInstant] = []
 
     package init(writers: WriterZone) { self.writers = writers }
 
@@ -112,9 +158,9 @@ package struct SessionZone {
     ) -> Bool {
         instants.removeAll(keepingCapacity: true)
         if writers.variesByRow { table.appendInstants(of: row, to: &instants) }
-        if !instants.contains(where: { [writers] in isNearChange($0, writers) }) { instants.removeAll(keepingCapacity: true) }
+        if !instants.contains(where: { [writers] in isNearChange($0.seconds, writers) }) { instants.removeAll(keepingCapacity: true) }
         guard !instants.isEmpty || current != writers else { return false }
-        writers.appendSetting(for: instants, to: &sink)
+        writers.appendSetting(for: instants, table, to: &sink)
         current = instants.isEmpty ? writers : nil
         return true
     }

@@ -4,8 +4,10 @@ import Common
 package final class ZonedTable {
     /// Whether statements write the before image, and not the after image.
     private let isUndone: Bool
-    /// The TIMESTAMP columns. Those that expressions read come first.
-    private let timestamps: [Int]
+    /// The TIMESTAMP columns. Those that expressions read come first. `isLookedUp` says whether an index may find the row by its value.
+    private let timestamps: [(column: Int, isZoned: Bool, isLookedUp: Bool)]
+    /// See ``ColumnUse/zonedInIndex``.
+    let hasComputedIndex: Bool
     /// The columns that find the row, and the generated columns that are then compared.
     private let inputs: [Term]
     private let results: [Term]
@@ -27,13 +29,17 @@ package final class ZonedTable {
     package init?(_ map: TableMapEvent, _ parts: TableSQL, _ comparisons: [ColumnComparison], isUndone: Bool) {
         guard map.dependsOnTimeZone else { return nil }
         self.isUndone = isUndone
-        let all = map.columns.indices.filter { map.columns[$0].isTimestamp }
-        timestamps = all.filter { map.columns[$0].use.contains(.zoned) } + all.filter { !map.columns[$0].use.contains(.zoned) }
+        let key = Set(map.primaryKey.map(\.column))
+        let all = map.columns.indices.filter { map.columns[$0].isTimestamp }.map { column in
+            let use = map.columns[column].use
+            return (column: column, isZoned: use.contains(.zoned), isLookedUp: key.isEmpty ? use.contains(.indexed) : key.contains(column))
+        }
+        timestamps = all.filter(\.isZoned) + all.filter { !$0.isZoned }
+        hasComputedIndex = map.columns.contains { $0.use.contains(.zonedInIndex) }
         // Servers do not find every FLOAT or JSON value by a literal.
         let usable = map.columns.indices.filter {
             map.columns[$0].name != nil && !map.columns[$0].isHidden && ![.float, .json].contains(map.columns[$0].type)
         }
-        let key = Set(map.primaryKey.map(\.column))
         let terms = usable.map { column in
             let isKey = key.contains(column) && !map.columns[column].isGenerated
             let comparison = comparisons[column]
@@ -49,13 +55,19 @@ package final class ZonedTable {
             + ScriptStop.end("use --writer-time-zone: \(names) of \(String(decoding: parts.name, as: UTF8.self)) is not as in the binlog")
     }
 
-    /// Appends the TIMESTAMPs that the statement for a row has, in seconds since 1970, without zeros.
-    func appendInstants(of row: borrowing RowReader, to instants: inout [UInt64]) {
-        for isBefore in [isUndone, !isUndone] {
-            for column in timestamps {
+    /// Appends the TIMESTAMPs that the statement for a row has, without zeros. Those that expressions read come first.
+    func appendInstants(of row: borrowing RowReader, to instants: inout [RowInstant]) {
+        for (column, isZoned, isLookedUp) in timestamps {
+            for isBefore in [isUndone, !isUndone] {
                 guard let index = isBefore ? row.beforeIndex(of: column) : row.afterIndex(of: column) else { continue }
                 let seconds = isBefore ? row.before(index).secondsSince1970 : row.after(index).secondsSince1970
-                if let seconds, seconds > 0, !instants.contains(seconds) { instants.append(seconds) }
+                guard let seconds, seconds > 0 else { continue }
+                let isExact = isBefore == isUndone || isLookedUp
+                if let known = instants.firstIndex(where: { $0.seconds == seconds }) {
+                    if isExact { instants[known].isExact = true }
+                } else {
+                    instants.append(RowInstant(seconds: seconds, isZoned: isZoned, isExact: isExact))
+                }
             }
         }
     }
@@ -94,6 +106,16 @@ package final class ZonedTable {
         sink.append(contentsOf: term.ending)
         return true
     }
+}
+
+/// A TIMESTAMP in the statement for a row.
+struct RowInstant {
+    /// Since 1970.
+    let seconds: UInt64
+    /// Whether an expression reads it.
+    let isZoned: Bool
+    /// Whether the server stores it, or looks it up in an index. Otherwise it only compares local times.
+    var isExact: Bool
 }
 
 /// A statement that fails with a message if a condition is true: ``head``, the condition, ``end(_:)``.

@@ -51,9 +51,6 @@ package final class TableMigration {
     private var plans: [[UInt8]: RowPlan] = [:]
     private static let maxPlans = 64
 
-    /// The flag of a TABLE_MAP whose first column is a generated invisible primary key: `TM_GENERATED_INVISIBLE_PK_F` in MySQL.
-    private static let generatedKeyFlag: UInt16 = 1 << 2
-
     /// `VECTOR_DIMENSIONALITY` in the optional metadata of a TABLE_MAP.
     private static let dimensionsField: UInt8 = 13
 
@@ -65,7 +62,7 @@ package final class TableMigration {
         self.isMariaDB = isMariaDB
         map = former
         (map.database, map.table, map.fate, map.columns) = (today.database, today.table, nil, [])
-        if !isMariaDB, today.columns.first?.origin != 0 { map.flags &= ~Self.generatedKeyFlag }
+        if !isMariaDB, today.columns.first?.origin != 0 { map.flags &= ~TableMapEvent.generatedKeyFlag }
         for (index, fate) in today.fates.enumerated() where !former.columns[index].isGenerated {
             if case .dropped(let statement) = fate { dropped.append((index, statement)) }
         }
@@ -165,9 +162,12 @@ package final class TableMigration {
 
     /// A server accepts a TABLE_MAP without its last columns, but needs the exact type of each column before them.
     private func prepareRowEvents(_ today: TableToday, _ migrations: [ColumnMigration]) {
+        // If the table has a generated primary key, MySQL takes an event with fewer columns for one without that key.
+        let needsAll = !isMariaDB && map.hasGeneratedKey
         let count =
             sources.indices.last { index in
                 switch sources[index] {
+                case _ where needsAll: true
                 case .added(.byDefault): false
                 case .computed: today.columns[index].origin != nil
                 default: true
@@ -184,11 +184,6 @@ package final class TableMigration {
                 let problem = "has changed since then, and a row event needs its definition of today, which is not known"
                 refusals.append((name, MigrationRefusal(problem: problem, statement: column.redefinedBy, remedy: remedy)))
             }
-        }
-        // If the table has a generated primary key, MySQL takes an event with fewer columns for one without that key.
-        if !isMariaDB, map.flags & Self.generatedKeyFlag != 0, count < sources.count, case let added = today.columns[count] {
-            let problem = "was added to a table with a generated primary key, and a row event needs its value of today"
-            refusals.append((added.name, MigrationRefusal(problem: problem, statement: added.addition?.statement ?? cause, remedy: .sql)))
         }
         map.columns.removeLast(sources.count - count)
         sources.removeLast(sources.count - count)

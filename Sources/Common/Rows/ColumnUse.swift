@@ -7,6 +7,11 @@ package struct ColumnUse: OptionSet, Hashable, Sendable {
     /// A TIMESTAMP that is generated, or that a generated column, a functional index or a CHECK constraint reads. The server computes these
     /// in the time zone of the session that writes the row.
     package static let zoned = ColumnUse(rawValue: 1)
+    /// A ``zoned`` column of a table with a functional index, or with an index of a virtual column. The server computes the old entry of such
+    /// an index again to remove it.
+    package static let zonedInIndex = ColumnUse(rawValue: 128)
+    /// A column of a table for which ``TableToday/mayHaveShiftedTimes`` is true.
+    package static let shifted = ColumnUse(rawValue: 64)
     /// A generated column whose value the server keeps, in the row or in an index, and whose expression is still the same.
     package static let keptResult = ColumnUse(rawValue: 2)
     /// A generated column that the server computes whenever it is read.
@@ -35,6 +40,12 @@ extension TableMapEvent {
     /// Treats every TIMESTAMP as ``ColumnUse/zoned``, for a table whose expressions are not known.
     package mutating func markAllTimestamps() {
         for index in columns.indices where columns[index].isTimestamp { columns[index].use.insert(.zoned) }
+    }
+
+    /// Sets ``ColumnUse/shifted`` according to ``fate``.
+    package mutating func markShiftedTimes() {
+        guard case .exists(let today)? = fate, today.mayHaveShiftedTimes else { return }
+        for index in columns.indices { columns[index].use.insert(.shifted) }
     }
 
     /// Finds MariaDB's hash columns by their names. They come after all other columns.

@@ -36,6 +36,9 @@ struct StatementClock: Hashable, Sendable {
     /// the current time as its default.
     var hasExplicitDefaults = false
 
+    /// Whether the statement has converted a time in a zone that may turn its clocks back.
+    var usesNamedZone: Bool { timeZone != nil && offsetSeconds == nil }
+
     /// Seconds by which the zone is ahead of UTC. Nil for SYSTEM and for names of places, whose rules only the server knows.
     var offsetSeconds: Int? {
         guard let timeZone else { return nil }

@@ -27,6 +27,9 @@ public struct TableToday: Hashable, Sendable {
     public var fates: [ColumnFate]
     /// All columns that the table has today, in the order in which row events have them.
     public var columns: [Column]
+    /// Whether its rows may have been copied since then in a time zone that turns its clocks back. MySQL copies a TIMESTAMP as a local time,
+    /// so a value in the repeated hour becomes an hour earlier.
+    package var mayHaveShiftedTimes = false
 
     public struct Column: Hashable, Sendable {
         public var name: String

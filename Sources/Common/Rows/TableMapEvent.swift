@@ -20,6 +20,11 @@ public struct TableMapEvent: Hashable, Sendable {
     /// What happened to the table later, if it is different today. SQL that runs today depends on it. The event never contains it.
     public var fate: TableFate?
 
+    /// `TM_GENERATED_INVISIBLE_PK_F` in MySQL.
+    static let generatedKeyFlag: UInt16 = 1 << 2
+    /// Whether the first column is a generated invisible primary key. Only for events of MySQL.
+    package var hasGeneratedKey: Bool { flags & Self.generatedKeyFlag != 0 }
+
     /// A column of a primary key.
     public struct KeyPart: Hashable, Sendable {
         /// Which of ``TableMapEvent/columns``, from 0.

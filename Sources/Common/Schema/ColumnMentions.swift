@@ -3,6 +3,7 @@ package struct ColumnMentions: Hashable, Sendable {
     /// In generated columns, functional indexes and CHECK constraints.
     package var inExpressions: Set<String> = []
     package var inIndexes: Set<String> = []
+    package var hasFunctionalIndex = false
     /// The number of MariaDB's long unique keys. Each adds a hidden column.
     package var hashKeyCount = 0
 
@@ -18,6 +19,7 @@ package struct ColumnMentions: Hashable, Sendable {
     fileprivate mutating func formUnion(_ other: ColumnMentions) {
         inExpressions.formUnion(other.inExpressions)
         inIndexes.formUnion(other.inIndexes)
+        hasFunctionalIndex = hasFunctionalIndex || other.hasFunctionalIndex
     }
 }
 
@@ -28,6 +30,8 @@ extension TableSchema {
     package func markUses(in map: inout TableMapEvent, _ places: [(name: String?, isRedefined: Bool)]) {
         guard !mentions.inExpressions.isEmpty || !mentions.inIndexes.isEmpty else { return }
         let known = Dictionary(columns.map { ($0.name.lowercased(), $0) }) { first, _ in first }
+        let hasComputedIndex =
+            mentions.hasFunctionalIndex || columns.contains { $0.isVirtual && mentions.inIndexes.contains($0.name.lowercased()) }
         for (index, place) in places.enumerated() {
             let name = place.name?.lowercased() ?? ""
             let column = known[name]
@@ -36,6 +40,7 @@ extension TableSchema {
             // The column may have become a TIMESTAMP since the event: see ``TableMigration``.
             let isTimestamp = map.columns[index].isTimestamp || column?.type == "timestamp"
             if isTimestamp, isRead, !mentions.inExpressions.isEmpty { use.insert(.zoned) }
+            if use.contains(.zoned), hasComputedIndex { use.insert(.zonedInIndex) }
             if mentions.inIndexes.contains(name) { use.insert(.indexed) }
             if let column, column.isGenerated {
                 if column.isVirtual { use.insert(.virtual) }
@@ -127,6 +132,7 @@ private struct MentionScanner {
             if reader.isSymbol(.closeParenthesis) { depth -= 1 }
             if let name = reader.name?.lowercased() {
                 if depth >= expressionDepth { mentions.inExpressions.insert(name) } else { mentions.inIndexes.insert(name) }
+                if expressionDepth > 1, depth >= expressionDepth { mentions.hasFunctionalIndex = true }
             }
             try reader.advance()
         } while depth > 0 && reader.token.kind != .end

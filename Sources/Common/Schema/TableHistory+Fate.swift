@@ -72,7 +72,7 @@ extension TableHistory {
             TableToday(
                 database: last.database, table: last.table, emptiedBy: emptied.map { statements[$0] },
                 rekeyedBy: layout.rekeyed.map { statements[$0] }, primaryKey: schema?.primaryKey.map(\.column), fates: fates,
-                columns: columns))
+                columns: columns, mayHaveShiftedTimes: !copyings.isEmpty || !legs.isEmpty && lastInNamedZone >= count))
     }
 
     private func dropped(by statement: Int, _ name: TableName, after count: Int) -> TableFate {

@@ -42,6 +42,8 @@ public struct TableHistory: Sendable {
     private(set) var isCopied: @Sendable (_ database: String, _ table: String) -> Bool? = { _, _ in nil }
     /// The new names that RENAME gave to tables, by the same names in lowercase. Empty unless table names are compared without letter case.
     private(set) var spellings: [TableName: TableName] = [:]
+    /// The last of the ``statements`` with ``StatementClock/usesNamedZone``; -1 if there is none.
+    private(set) var lastInNamedZone = -1
     /// Estimated bytes that the statements take in memory.
     private var byteCount = 0
     private let maxBytes: Int
@@ -92,6 +94,7 @@ public struct TableHistory: Sendable {
         for index in folded.indices { folded[index].add(statement, at: order, place: place) }
         let order = max(order, statements.last?.order ?? 0)
         statements.append(LoggedStatement(order: order, place: place, excerpt: statement.excerpt, clock: statement.clock))
+        if statement.clock.usesNamedZone { lastInNamedZone = statements.count - 1 }
         byteCount += statement.byteEstimate + place.utf8.count
         guard !isFull else { return }
         if foldsTableNames { for case .rename(_, let name, _) in statement.actions { spellings[name.folded] = name } }

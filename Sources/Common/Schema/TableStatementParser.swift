@@ -9,6 +9,7 @@ struct TableStatementParser {
     /// with an empty table. Nil if the syntax does not show the tables.
     private var others: [TableName]? = []
     private let isOracle: Bool
+    private let mayShiftTimes: Bool
 
     /// The tables that the statement changes. Nil if the syntax does not show them, as in an UPDATE of several tables.
     var changed: [TableName]? { others.map { defined + $0 } }
@@ -19,6 +20,8 @@ struct TableStatementParser {
         reader.database = session.database
         reader.readsRealAsFloat = session.readsRealAsFloat
         isOracle = session.isOracle
+        // MySQL logs the zone of an ALTER TABLE if it has copied a TIMESTAMP. MariaDB copies the instant.
+        mayShiftTimes = !session.isMariaDB && session.clock.usesNamedZone
     }
 
     /// Reads the statement that a reader is at, in a text of many statements.
@@ -235,7 +238,8 @@ struct TableStatementParser {
         defined += [alteration.exchanged, alteration.newName].compactMap(\.self)
         if let misfit { throw misfit }
         if isOracle, !alteration.edits.isEmpty { throw reader.unexpected("types have another meaning with sql_mode ORACLE") }
-        if !alteration.edits.isEmpty { actions.append(.alter(table, alteration.edits)) }
+        // Without edits, the statement may still have changed values: see ``TableToday/mayHaveShiftedTimes``.
+        if !alteration.edits.isEmpty || mayShiftTimes { actions.append(.alter(table, alteration.edits)) }
         if let other = alteration.exchanged {
             actions += [.empty(table, .exchange), .empty(other, .exchange)]
         } else if alteration.emptiesTable {

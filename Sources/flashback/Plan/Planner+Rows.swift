@@ -72,6 +72,7 @@ extension Planner {
         for warning in table.newWarnings { verdict.warn(warning) }
         table.newWarnings.removeAll()
         if needsNames { checkSQL(table, at: offset, input) }
+        if table.map.hasGeneratedKey, !needsNames, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
         for obstacle in table.lastObstacles { block(at: offset, input, obstacle.reason, needsSchema: obstacle.needsSchema) }
     }
 

@@ -61,6 +61,24 @@ extension Planner {
         }
     }
 
+    /// Binlog output has no GTID events, which name the release that wrote it. MySQL then recognises a generated primary key only if the event
+    /// has as many columns as the table. But events do not have the hidden columns of functional indexes.
+    mutating func checkGeneratedKey(_ table: MappedTable, at offset: UInt64, _ input: PlannedInput) {
+        guard undone.withGeneratedKey.insert(table.name).inserted else { return }
+        switch table.match {
+        case .same(let description), .former(let description?):
+            guard description.mentions.hasFunctionalIndex else { return }
+            block(
+                at: offset, input,
+                "\(table.name) has a generated primary key and a functional index, so MySQL refuses binlog output for it; use sql output "
+                    + "or --apply")
+        default:
+            verdict.warn(
+                "\(table.name) has a generated primary key: if it also has a functional index, MySQL refuses binlog output for it with "
+                    + "error 1105 (--schema checks that)")
+        }
+    }
+
     /// Why rows of a table cannot come back under new keys.
     private func obstacleToNewKeys(_ table: MappedTable) -> Obstacle? {
         guard options.givesNewKeys else { return nil }

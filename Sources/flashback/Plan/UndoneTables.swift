@@ -23,6 +23,8 @@ struct UndoneTables {
     var orphaned: Set<String> = []
     /// Tables for which an obstacle to SQL output was reported.
     var blocked: Set<String> = []
+    /// Tables with a generated primary key that were checked for binlog output.
+    var withGeneratedKey: Set<String> = []
     /// Tables that were checked because the current transaction changes them, and the cluster has that transaction.
     var held: Set<String> = []
     var hasReportedForeignKeys = false

@@ -84,6 +84,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             if usesLog, !UndoTable.knowsNames(of: map) { try? history?.complete(&map, at: order) }
             map.fate = history?.change(of: map, at: order)
             if schema?.markUses(in: &map) != true, hasWriterZone { map.markAllTimestamps() }
+            map.markShiftedTimes()
         }
     }
 

@@ -118,7 +118,9 @@ struct SQLOutput: SharedOutput, ~Copyable {
         setSQLMode(table.needsPlainBackslashes)
         let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
         if table.zoned == nil { returnToUTC() }
-        if table.zoned != nil || stopsOnMissingRow { return try undoWithChecks(event, plan, table, newKey: newKey) }
+        if table.zoned != nil || stopsOnMissingRow || table.isFoundByShiftedTime {
+            return try undoWithChecks(event, plan, table, newKey: newKey)
+        }
         if event.byteCount > Self.turnedRoundBytes { return try undoEach(event, plan, table, newKey: newKey) }
         scratch.removeAll()
         if !rowEnds.isEmpty { rowEnds.removeAll(keepingCapacity: true) }
@@ -149,7 +151,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
             guard Self.needsStatement(row, table) else { return }
             if let zoned = table.zoned, zone.appendSetting(for: row, zoned, into: &sink) { sink.append(";\n") }
             Self.write(row, table, newKey: newKey, &writer, into: &sink)
-            if stopsOnMissingRow, row.event.hasAfter { appendStopOnMissingRow(row, table) }
+            if stopsOnMissingRow || table.isFoundByShiftedTime, row.event.hasAfter { appendStopOnMissingRow(row, table) }
             table.zoned?.appendCheck(of: row, &writer, into: &sink)
         }
     }
