@@ -117,8 +117,7 @@ struct AlteredBatch {
         let (binlog, copied) = try await change()
         var outcomes = try await refusals(binlog)
         for stop in try await undo(cases.filter { outcomes[$0.number] == nil }, binlog) {
-            // Only the server can show that it computes another value today.
-            let isRight = stop.table.traits.contains(.zone) && setting.hidesZone
+            let isRight = try await isRight(stop)
             outcomes[stop.table.number] = isRight ? .refused("stopped on the server: \(stop.message)") : .wrong(stop.message)
         }
         let undone = cases.filter { outcomes[$0.number] == nil }
@@ -136,6 +135,24 @@ struct AlteredBatch {
             if case .refused(let reason) = outcome, RandomRun.printsRefusals { print(report(one, "refused: \(reason)")) }
         }
         guard faults.isEmpty else { throw WrongResult(description: faults.joined(separator: "\n")) }
+    }
+
+    /// Whether only the server could show the reason for a stop.
+    private func isRight(_ stop: Stop) async throws -> Bool {
+        // It computes another value today.
+        if stop.table.traits.contains(.zone), setting.hidesZone { return true }
+        // MySQL refuses row events for such a table. Without a schema, flashback can only warn.
+        if way == .binlog, stop.table.traits.contains(.invisibleKey), stop.table.keys.contains(where: { $0.contains(" ((") }) {
+            let warning = "` has a generated primary key: if it also has a functional index"
+            if stop.message.contains("ERROR 1105"), stop.table.formerNames.contains(where: { stop.message.contains($0 + warning) }) {
+                return true
+            }
+        }
+        // A copy of the table has changed a row without a row event.
+        guard ["ERROR 1231", "ERROR 1032", "there is no row with the values"].contains(where: { stop.message.contains($0) }) else {
+            return false
+        }
+        return try await stop.table.twins.hasMovedTime(in: database, on: server)
     }
 
     private func report(_ one: AlteredCase, _ text: String) -> String {
@@ -243,7 +260,7 @@ struct AlteredBatch {
             .split(separator: "\n", omittingEmptySubsequences: false)
         let end = lines.dropFirst(number - 1).firstIndex { $0.hasSuffix(";") } ?? lines.count
         let line = lines.prefix(end + 1).last { table(in: $0, among: tables) != nil }
-        return try stop("the server refuses what undoes it: \(applied.errors)", at: line, among: tables)
+        return try stop("the server refuses what undoes it: \(applied.errors)\(written.errors)", at: line, among: tables)
     }
 
     private func stop(_ message: String, at line: Substring?, among tables: [AlteredCase]) throws -> Stop {

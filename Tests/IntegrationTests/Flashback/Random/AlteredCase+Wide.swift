@@ -184,7 +184,11 @@ extension AlteredCase {
         let edit = onlineEdit(canRename: true, &random)
         let shared = written.compactMap { new in before.first { $0.number == new.number }.map { (old: $0.name, new: new.name) } }
         let swap = GhostSwap(table: table, changes: edit.changes, columns: shared)
-        for statement in swap.statements(meanwhile: meanwhile) { add(statement) }
+        // A new column with CURRENT_TIMESTAMP gets the time of the copy. So a row and its twin are copied at one time, after the ALTER.
+        let statements = swap.statements(meanwhile: meanwhile)
+        let copying = statements.drop { !$0.hasPrefix("insert ") }
+        for statement in statements[..<copying.startIndex] { add(statement) }
+        add(copying.joined(separator: ";\n"))
         traits.insert(.ghost)
     }
 

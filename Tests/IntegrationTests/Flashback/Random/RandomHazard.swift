@@ -25,7 +25,9 @@ enum RandomHazard: String, CaseIterable {
 
     /// The hazard that a refusal's reason names; nil if it names none of these.
     init?(reason: some StringProtocol) {
-        guard let hazard = Self.allCases.first(where: { reason.contains($0.rawValue) }) else { return nil }
+        // With a schema, the refusal names the foreign key.
+        let named: Self? = reason.contains("the changes by that foreign key are not in the binlog") ? .cascade : nil
+        guard let hazard = named ?? Self.allCases.first(where: { reason.contains($0.rawValue) }) else { return nil }
         self = hazard
     }
 

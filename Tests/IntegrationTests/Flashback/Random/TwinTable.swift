@@ -46,9 +46,30 @@ struct TwinTable {
         guard lines.keys.contains(where: { $0 > Self.distance }) else { throw WrongResult(description: "\(name) has no twins") }
         let differences = Set(lines.keys.map { $0 % Self.distance }).sorted().compactMap { key -> String? in
             let (row, twin) = (lines[key] ?? [], lines[key + Self.distance] ?? [])
-            return row == twin ? nil : "row \(key)\nexpected: \(twin)\nfound:    \(row)"
+            return row.elementsEqual(twin, by: Self.isAlike) ? nil : "row \(key)\nexpected: \(twin)\nfound:    \(row)"
         }
         return differences.isEmpty ? .same : .different(differences.joined(separator: "\n"))
+    }
+
+    /// A row may get its original TIMESTAMP back if the server has moved that of its twin: see ``RandomZone/movedInstants``.
+    private static func isAlike(_ row: String, _ twin: String) -> Bool {
+        row.split(separator: " ", omittingEmptySubsequences: false)
+            .elementsEqual(twin.split(separator: " ", omittingEmptySubsequences: false)) { value, other in
+                if value == other { return true }
+                guard let seconds = Int(other.prefix { $0 != "." }), RandomZone.movedInstants.contains(seconds) else { return false }
+                return value == "\(seconds + RandomZone.movedInstants.count)\(other.drop { $0 != "." })"
+            }
+    }
+
+    /// Whether the server has moved a TIMESTAMP of a row that is not a twin.
+    func hasMovedTime(in database: String, on server: ScriptedServer) async throws -> Bool {
+        let columns = try await server.query(
+            "SELECT COLUMN_NAME FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = '\(database)' AND TABLE_NAME = BINARY '\(name)' "
+                + "AND DATA_TYPE = 'timestamp'")
+        let selects = columns.map {
+            "SELECT FLOOR(UNIX_TIMESTAMP(\($0[0].quotedName))) FROM \(database.quotedName).\(name) WHERE k < \(Self.distance);"
+        }
+        return try await server.query(selects.joined()).contains { Int($0[0]).map(RandomZone.movedInstants.contains) == true }
     }
 
     /// An expression that shows all of a value.
