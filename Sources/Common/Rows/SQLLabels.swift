@@ -20,7 +20,9 @@ struct SQLLabels {
         let charset = isInUTF8 ? .utf8mb4 : known
         let bytes = isInUTF8 ? labels.map { Array($0.utf8) } : column.labels
         self.charset = charset
-        let isMasked = column.hasMaskedLabels
+        // CONVERT TO CHARACTER SET can leave bytes in a label that are not valid in its charset. A schema shows `?` for them, too.
+        let mayBeDamaged = column.labelCharset != nil && column.charset != .latin1 && column.charset != .utf8mb4
+        let isMasked = column.hasMaskedLabels || mayBeDamaged
         let isDistinct = zip(Self.areDistinct(column.decodedLabels), labels).map { $0 && !(isMasked && $1.contains("?")) }
         if column.type == .set {
             guard others != nil || !isDistinct.contains(false) else { return nil }
