@@ -5,6 +5,7 @@ extension TableHistory {
         var lastName = firstName
         var stop: TableLineage.Stop?
         var emptied: Int?
+        var wasCopied = false
         switch lives.find(lastName, after: count) {
         case .unchanged: break
         case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
@@ -15,7 +16,9 @@ extension TableHistory {
             if let handover = course.replacement { return .replaced(by: statements[handover.taken]) }
             let table = lives.lives[course.life]
             if let end = table.end { return dropped(by: end, lastName, after: count) }
-            if !lives.passage(from: first).legs.isEmpty { stop = first }
+            let passage = lives.passage(from: first)
+            if !passage.legs.isEmpty { stop = first }
+            wasCopied = passage.next != nil
             emptied = course.emptyings.values.max()
             lastName = table.name
         }
@@ -73,7 +76,7 @@ extension TableHistory {
             TableToday(
                 database: last.database, table: last.table, emptiedBy: emptied.map { statements[$0] },
                 rekeyedBy: layout.rekeyed.map { statements[$0] }, primaryKey: schema?.primaryKey.map(\.column), fates: fates,
-                columns: columns))
+                columns: columns, mayHaveShiftedTimes: wasCopied || stop != nil && lastInNamedZone >= count))
     }
 
     private func dropped(by statement: Int, _ name: TableName, after count: Int) -> TableFate {

@@ -74,6 +74,7 @@ extension Planner {
             table.newWarnings.removeAll()
         }
         if needsNames { checkSQL(table, at: offset, input) }
+        if table.map.hasGeneratedKey, !needsNames, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
         for obstacle in table.lastObstacles { block(at: offset, input, obstacle.reason, needsSchema: obstacle.needsSchema) }
     }
 

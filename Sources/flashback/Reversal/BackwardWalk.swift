@@ -86,6 +86,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             if let naming, !UndoTable.knowsNames(of: map) { try? naming.complete(&map, at: order) }
             map.fate = history?.change(of: map, at: order)
             if schema?.markUses(in: &map) != true, hasWriterZone { map.markAllTimestamps() }
+            map.markShiftedTimes()
         }
     }
 
