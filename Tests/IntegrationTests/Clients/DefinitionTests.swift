@@ -221,7 +221,7 @@ private struct DefinitionScene {
         let node = try atNode()
         #expect(try node.ask("set sql_mode = ''") == .ok)
         try await eventually("a new session at the primary") {
-            // After this error, the node closes its session.
+            // After this error, the node asks again in a new session.
             _ = try node.ask("show tables from missing")
             return try node.ask("show create table shop.orders").rows.first?.last?.hasPrefix(#"CREATE TABLE "orders""#) == true
         }
