@@ -81,8 +81,11 @@ struct Undo {
             try followDefinitions(in: inputs, files, schema)
         } else if !rows.conditions.isEmpty {
             // The threads select rows while the preflight is still reading. All passes must select the same rows, by the same names.
+            let firstMeter = definitionMeter(of: InputKind.byteCount(of: inputs))
+            defer { firstMeter?.end() }
+            files.meter = firstMeter
             let sources = try files.definitionSources(of: inputs)
-            preflight.planner.readDefinitions(in: sources)
+            preflight.planner.readDefinitions(in: sources, meter: firstMeter)
         }
         let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [output, schema] in
             Examination(findings, queue, isForSQL: output == .sql, schema: schema)
@@ -129,7 +132,7 @@ struct Undo {
         if preflight.planner.hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
         verdict.sortBlockers(byFile: plan.inputs.map(\.path))
         let zoneAdvice =
-            output == .sql
+            output == .sql || comparesRows
             ? "the server's default is used; --writer-time-zone names another one"
             : "set time_zone to it in the session that applies the output, as with mysql --init-command"
         for table in findings.zonedTables.sorted() where writerZone == nil {
@@ -156,9 +159,16 @@ struct Undo {
         }
     }
 
+    /// The progress of a search for the statements that define tables; nil if it is not shown.
+    ///
+    /// - Parameter byteCount: Nil if it is not known.
+    func definitionMeter(of byteCount: UInt64?) -> ProgressMeter? {
+        showsProgress ? ProgressMeter("flashback: reading definitions", of: byteCount) : nil
+    }
+
     /// Finds out how the schema's tables were altered.
     private func followDefinitions(in inputs: [String], _ files: SeekableInputs, _ schema: SchemaStore) throws(ToolError) {
-        let meter = showsProgress ? ProgressMeter("flashback: reading definitions", of: InputKind.byteCount(of: inputs)) : nil
+        let meter = definitionMeter(of: InputKind.byteCount(of: inputs))
         defer { meter?.end() }
         files.meter = meter
         schema.hints = hints

@@ -91,6 +91,13 @@ import TestSupport
         #expect(spared.lines == [Self.undone])
     }
 
+    @Test("the rows that fill a copy after its swap are refused, also if no earlier change of the table is selected")
+    func filledAfterSwap() throws {
+        let later = ["RENAME TABLE b TO old", "CREATE TABLE b LIKE old", "rows b"]
+        let lines = try Self.result(later) { $0.hints.copied = [TablePattern("shop.b")] }.lines
+        #expect(lines.count == 1 && lines[0].hasPrefix("rows that were inserted into `shop`.`b` may be copies"), "\(lines)")
+    }
+
     @Test("a warning names the table that is changed, if another one has the old name")
     func reusedName() throws {
         let later = ["RENAME TABLE a TO old", "CREATE TABLE a LIKE old"]

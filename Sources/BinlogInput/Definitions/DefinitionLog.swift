@@ -51,12 +51,12 @@ package struct DefinitionLog: Sendable {
     package mutating func take(
         _ query: borrowing QueryEvent, isMariaDB: Bool, at offset: UInt64, gtid: @autoclosure () -> String?
     ) -> Bool {
-        guard let statement = TableStatement(query, isMariaDB: isMariaDB) else {
+        guard let statement = TableStatement(orRebuild: query, isMariaDB: isMariaDB) else {
             if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) { take(trigger) }
             return false
         }
         take(renamed(statement), at: offset, gtid: gtid())
-        return true
+        return !statement.isOnlyRebuild
     }
 
     /// The statement with the new names of databases.

@@ -63,9 +63,9 @@ package struct DefinitionWalk {
     ///   - named: The name of the file after `path`, if a ROTATE event at its end has one.
     /// - Returns: The log, and a reason if files of the log are missing or damaged.
     package static func read(
-        after path: String, before next: String?, named: String?, into log: DefinitionLog
+        after path: String, before next: String?, named: String?, into log: DefinitionLog, meter: ProgressMeter?
     ) -> (log: DefinitionLog, gap: String?) {
-        var walk = DefinitionWalk(log: log, maxLaterBytes: .max, meter: nil)
+        var walk = DefinitionWalk(log: log, maxLaterBytes: .max, meter: meter)
         guard let next else {
             walk.nextFile = named
             walk.readFollowing(path, among: [.file(path)])

@@ -143,8 +143,10 @@ package final class TableMigration {
     private func leaveOutComputed(_ today: TableToday, _ migrations: [ColumnMigration], for target: Target, knowsZone: Bool) {
         let checksZone = target == .sql && !knowsZone && map.dependsOnTimeZone
         let changesValues = migrations.indices.contains { index in
-            guard let origin = today.columns[index].origin, !migrations[index].conversions.isEmpty else { return false }
-            guard !former.columns[origin].use.contains(.unread) else { return false }
+            guard let origin = today.columns[index].origin else { return false }
+            // Other expressions may read a generated column whose own expression has changed.
+            if map.columns[index].isGenerated, today.columns[index].stages.contains(where: { $0.declared != nil }) { return true }
+            guard !migrations[index].conversions.isEmpty, !former.columns[origin].use.contains(.unread) else { return false }
             let (old, new) = (ValueType(former.columns[origin]), migrations[index].type)
             guard old.family == new.family else { return true }
             guard old.family == .string else { return target != .sql || old.family != .integer }

@@ -10,7 +10,7 @@ package struct ColumnUse: OptionSet, Hashable, Sendable {
     /// A ``zoned`` column of a table with a functional index, or with an index of a virtual column. The server computes the old entry of such
     /// an index again to remove it.
     package static let zonedInIndex = ColumnUse(rawValue: 128)
-    /// A column of a table for which ``TableToday/mayHaveShiftedTimes`` is true.
+    /// A column of a table for which ``TableToday/mayHaveShiftedTimes`` is true, or that was rebuilt.
     package static let shifted = ColumnUse(rawValue: 64)
     /// A generated column whose value the server keeps, in the row or in an index, and whose expression is still the same.
     package static let keptResult = ColumnUse(rawValue: 2)
@@ -45,8 +45,12 @@ extension TableMapEvent {
     }
 
     /// Sets ``ColumnUse/shifted`` according to ``fate``.
-    package mutating func markShiftedTimes() {
-        guard case .exists(let today)? = fate, today.mayHaveShiftedTimes else { return }
+    ///
+    /// - Parameter wasRebuilt: See ``TableHistory/wasRebuilt(database:table:since:)``.
+    package mutating func markShiftedTimes(wasRebuilt: Bool) {
+        var mayHaveShifted = wasRebuilt
+        if case .exists(let today)? = fate, today.mayHaveShiftedTimes { mayHaveShifted = true }
+        guard mayHaveShifted else { return }
         for index in columns.indices { columns[index].use.insert(.shifted) }
     }
 

@@ -23,6 +23,8 @@ package struct SQLTokenizer {
     private let mode: Mode
     private var at = 0
     private var isInsideVersionComment = false
+    /// The text that ends a statement, if the client's command DELIMITER has set another one than `;`. It is read as a semicolon.
+    private(set) var delimiter: [UInt8]?
 
     init(_ source: [UInt8], version: Int, mode: Mode = Mode()) {
         self.source = source
@@ -58,6 +60,20 @@ package struct SQLTokenizer {
         at + bytes.count <= source.count && source[at..<at + bytes.count].elementsEqual(bytes)
     }
 
+    /// Reads the text after the word DELIMITER.
+    mutating func takeDelimiter() {
+        let rest: ArraySlice<UInt8> = source[at...].drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
+        let text: ArraySlice<UInt8> = rest.prefix { !$0.isSQLSpace }
+        delimiter = text.isEmpty || text == [UInt8(ascii: ";")] ? nil : Array(text)
+        at = text.endIndex
+    }
+
+    /// Whether the ``delimiter`` begins at a byte. It also ends a word: `END$$`.
+    private func isDelimiter(at offset: Int) -> Bool {
+        guard let delimiter else { return false }
+        return source[offset...].starts(with: delimiter)
+    }
+
     /// The next token.
     package mutating func next() throws(SQLError) -> SQLToken {
         try skipSpaceAndComments()
@@ -68,6 +84,10 @@ package struct SQLTokenizer {
 
     private mutating func kindOfNext() throws(SQLError) -> SQLToken.Kind {
         guard let first = byte() else { return .end }
+        if let delimiter, isDelimiter(at: at) {
+            at += delimiter.count
+            return .symbol(.semicolon)
+        }
         switch first {
         case UInt8(ascii: "\"") where mode.quotesNames: return .quotedName(try quoted(by: first, hasEscapes: false))
         case UInt8(ascii: "'"), UInt8(ascii: "\""): return .string(try quoted(by: first, hasEscapes: mode.hasEscapes))
@@ -99,7 +119,7 @@ package struct SQLTokenizer {
 extension SQLTokenizer {
     private mutating func word() throws(SQLError) -> SQLToken.Kind {
         let start = at
-        while byte()?.isIdentifier == true { at += 1 }
+        while byte()?.isIdentifier == true, !isDelimiter(at: at) { at += 1 }
         if at - start == 1, byte() == UInt8(ascii: "'") {
             switch source[start] | 0x20 {
             case UInt8(ascii: "n"): return .string(try quoted(by: UInt8(ascii: "'"), hasEscapes: mode.hasEscapes))
@@ -116,7 +136,7 @@ extension SQLTokenizer {
     /// of that number. Returns nil if it is only a number.
     mutating func name(from start: Int) -> String? {
         var end = start
-        while end < source.count, source[end].isIdentifier { end += 1 }
+        while end < source.count, source[end].isIdentifier, !isDelimiter(at: end) { end += 1 }
         guard source[start..<end].contains(where: { !$0.isASCIIDigit }) else { return nil }
         at = end
         return String(decoding: source[start..<end], as: UTF8.self)
@@ -175,7 +195,7 @@ extension SQLTokenizer {
             return try quoted(by: quote, hasEscapes: quote != UInt8(ascii: "`"))
         }
         let start = at
-        while let letter = byte(), letter.isIdentifier || letter == UInt8(ascii: ".") { at += 1 }
+        while let letter = byte(), letter.isIdentifier || letter == UInt8(ascii: "."), !isDelimiter(at: at) { at += 1 }
         guard at > start else { throw syntaxError(at: start - 1) }
         return String(decoding: source[start..<at], as: UTF8.self)
     }

@@ -20,6 +20,7 @@ package struct ColumnMentions: Hashable, Sendable {
         inExpressions.formUnion(other.inExpressions)
         inIndexes.formUnion(other.inIndexes)
         hasFunctionalIndex = hasFunctionalIndex || other.hasFunctionalIndex
+        hashKeyCount = max(hashKeyCount, other.hashKeyCount)
     }
 }
 
@@ -51,19 +52,11 @@ extension TableSchema {
         }
     }
 
-    /// Sets the ``mentions`` of tables from the CREATE TABLE, ALTER TABLE and CREATE INDEX statements of a text.
+    /// Sets the ``mentions`` of tables from the CREATE TABLE, ALTER TABLE, RENAME TABLE and CREATE INDEX statements of a text.
     static func addMentions(in text: [UInt8], to tables: inout [TableSchema]) throws(SQLError) {
         var scanner = MentionScanner(reader: DefinitionReader(text))
         try scanner.scan()
-        // Statements about a table that was renamed later may belong to any table.
-        var renamed = ColumnMentions()
-        let names = Set(tables.map { $0.name.lowercased() })
-        for (name, mentions) in scanner.found where !names.contains(name) { renamed.inExpressions.formUnion(mentions.inExpressions) }
-        for index in tables.indices {
-            var mentions = scanner.found[tables[index].name.lowercased()] ?? ColumnMentions()
-            mentions.formUnion(renamed)
-            tables[index].mentions = mentions
-        }
+        for index in tables.indices { tables[index].mentions = scanner.found[tables[index].name.lowercased()] ?? ColumnMentions() }
     }
 }
 
@@ -76,36 +69,73 @@ private struct MentionScanner {
     init(reader: DefinitionReader) { self.reader = reader }
 
     mutating func scan() throws(SQLError) {
+        var isFirst = true
         try reader.advance()
         while reader.token.kind != .end {
-            guard reader.isWord("create") || reader.isWord("alter") else {
-                try reader.advance()
+            if isFirst, reader.isWord("delimiter") {
+                try reader.takeDelimiter()
                 continue
             }
-            try reader.advance()
-            try reader.skip(anyOf: ["or", "replace", "online", "ignore", "unique"])
-            let isIndex = try reader.skip("index")
-            while isIndex, !reader.isAtEnd, !reader.isWord("on") { try reader.advance() }
-            guard try reader.skip(isIndex ? "on" : "table") else { continue }
-            try reader.skip(anyOf: ["if", "not", "exists"])
-            guard let name = try reader.takeTableName()?.table.lowercased() else { continue }
-            let mentions = try statement(isIndex: isIndex)
-            found[name, default: ColumnMentions()].formUnion(mentions)
-            let hashKeyCount = max(mentions.hashKeyCount, found[name]?.hashKeyCount ?? 0)
-            found[name]?.hashKeyCount = hashKeyCount
+            isFirst = reader.isSymbol(.semicolon)
+            switch reader.word {
+            case "create", "alter": try definition()
+            case "rename": try renaming()
+            default: try reader.advance()
+            }
         }
+    }
+
+    /// Reads a statement that begins with CREATE or ALTER, if it is about a table or an index.
+    private mutating func definition() throws(SQLError) {
+        try reader.advance()
+        try reader.skip(anyOf: ["or", "replace", "online", "ignore", "unique"])
+        let isIndex = try reader.skip("index")
+        while isIndex, !reader.isAtEnd, !reader.isWord("on") { try reader.advance() }
+        guard try reader.skip(isIndex ? "on" : "table") else { return }
+        try reader.skip(anyOf: ["if", "not", "exists"])
+        guard let name = try takeTable() else { return }
+        if reader.isSymbol(.openParenthesis), try reader.next().word == "like" { try reader.advance() }
+        if try reader.skip("like"), let model = try takeTable() { carry(from: model, to: name) }
+        let (mentions, newName) = try statement(isIndex: isIndex)
+        found[name, default: ColumnMentions()].formUnion(mentions)
+        if let newName { carry(from: name, to: newName) }
+    }
+
+    /// Reads a RENAME TABLE.
+    private mutating func renaming() throws(SQLError) {
+        try reader.advance()
+        guard reader.isWord("table") || reader.isWord("tables") else { return }
+        repeat {
+            try reader.advance()
+            try reader.skip(anyOf: ["if", "exists"])
+            guard let name = try takeTable() else { return }
+            while !reader.isAtEnd, !reader.isWord("to") { try reader.advance() }
+            guard try reader.skip("to"), let newName = try takeTable() else { return }
+            carry(from: name, to: newName)
+        } while reader.isSymbol(.comma)
+    }
+
+    private mutating func takeTable() throws(SQLError) -> String? { try reader.takeTableName()?.table.lowercased() }
+
+    /// Both names keep what they have, because a table in another database may have one of them.
+    private mutating func carry(from name: String, to other: String) {
+        guard let mentions = found[name] else { return }
+        found[other, default: ColumnMentions()].formUnion(mentions)
     }
 
     /// Reads the rest of a statement.
     ///
     /// - Parameter isIndex: Whether the first parentheses hold the parts of an index.
-    private mutating func statement(isIndex: Bool) throws(SQLError) -> ColumnMentions {
+    /// - Returns: What it mentions, and the new name of the table if it has a RENAME.
+    private mutating func statement(isIndex: Bool) throws(SQLError) -> (mentions: ColumnMentions, newName: String?) {
         var mentions = ColumnMentions()
+        var newName: String?
         var isKey = isIndex
         var isUnique = false
         while !reader.isAtEnd {
             let word = reader.word
             if word == "create" { break }
+            if word == "alter" || word == "rename", try reader.next().word == "table" { break }
             if reader.isSymbol(.openParenthesis), isKey {
                 try names(into: &mentions, expressionDepth: 2)
                 continue
@@ -117,10 +147,14 @@ private struct MentionScanner {
             case "key", "index": isKey = true
             case "unique": (isKey, isUnique) = (true, true)
             case "using": if isUnique, reader.isWord("hash") { mentions.hashKeyCount += 1 }
+            case "rename":
+                if reader.isWord("column") || reader.isWord("index") || reader.isWord("key") { continue }
+                try reader.skip(anyOf: ["to", "as"])
+                newName = try takeTable()
             default: break
             }
         }
-        return mentions
+        return (mentions, newName)
     }
 
     /// Takes the names in parentheses, and moves past the closing one.

@@ -48,6 +48,15 @@ struct DefinitionReader {
     /// Whether the statement ends here.
     var isAtEnd: Bool { token.kind == .end || isSymbol(.semicolon) }
 
+    /// Moves past the client's command DELIMITER, which begins here. From then on, its text is read as a semicolon.
+    mutating func takeDelimiter() throws(SQLError) {
+        tokenizer.takeDelimiter()
+        try advance()
+    }
+
+    /// The text that ends a statement, if DELIMITER has set another one than `;`.
+    var delimiter: [UInt8]? { tokenizer.delimiter }
+
     /// Moves past the token if it is this word.
     @discardableResult
     mutating func skip(_ word: String) throws(SQLError) -> Bool {

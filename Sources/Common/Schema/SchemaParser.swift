@@ -35,8 +35,6 @@ private struct SchemaParser {
     var reader: DefinitionReader
     private let text: [UInt8]
     private var made = ScriptedTables()
-    /// The text that ends a statement, if the client's command DELIMITER has set another one than `;`.
-    private var delimiter: ArraySlice<UInt8>?
     /// The names of the procedures that alter tables, in lowercase.
     private var alteringProcedures: Set<String> = []
     /// Whether a string since the last EXECUTE contains a statement that alters a table.
@@ -80,10 +78,7 @@ private struct SchemaParser {
             try reader.advance()
             if let name = reader.name { reader.database = name }
             return false
-        case "delimiter" where isFirst:
-            let rest = text[reader.token.end...].drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }.prefix { !$0.isSQLSpace }
-            delimiter = rest.isEmpty || rest == [UInt8(ascii: ";")] ? nil : rest
-            repeat { try reader.advance() } while reader.token.kind != .end && reader.token.start < rest.endIndex
+        case "delimiter" where isFirst: try reader.takeDelimiter()
         case "call" where isFirst:
             try reader.advance()
             guard let name = try reader.takeTableName(), alteringProcedures.contains(name.table.lowercased()) else { return true }
@@ -157,9 +152,11 @@ private struct SchemaParser {
     private mutating func skipProgram() throws(SQLError) -> Bool {
         var (depth, alters) = (0, false)
         var previous: String?
+        let delimiter = reader.delimiter
         while reader.token.kind != .end {
             let token = reader.token
-            let isLast = delimiter.map { ends(token, $0) } ?? (depth <= 0 && reader.isSymbol(.semicolon))
+            var isLast = depth <= 0 && reader.isSymbol(.semicolon)
+            if let delimiter { isLast = reader.tokenBytes.elementsEqual(delimiter) }
             // The output of SHOW CREATE TRIGGER has nothing at its end.
             if delimiter == nil, depth <= 0, reader.isWord("create") { break }
             let word = previous == "." ? nil : token.word
@@ -174,14 +171,6 @@ private struct SchemaParser {
             if isLast { break }
         }
         return alters
-    }
-
-    /// Whether a delimiter begins in a token. `END$$` is one word.
-    private func ends(_ token: SQLToken, _ delimiter: ArraySlice<UInt8>) -> Bool {
-        switch token.kind {
-        case .string, .quotedName: false
-        default: (token.start..<token.end).contains { text[$0...].starts(with: delimiter) }
-        }
     }
 
     // MARK: - ALTER, DROP and RENAME

@@ -142,6 +142,20 @@ public struct TableHistory: Sendable {
         isFull || lives.hasChanged(name(database, table), after: count(upTo: order))
     }
 
+    /// Whether an ALTER TABLE after a position has changed no column, but may have copied the rows in a time zone that turns its clocks back.
+    /// That is not a change of the table. For other statements, see ``TableToday/mayHaveShiftedTimes``.
+    package func wasRebuilt(database: String, table: String, since order: UInt64) -> Bool {
+        guard lastInNamedZone >= 0 else { return false }
+        let (one, other) = readings(database, table, at: order)
+        return one.wasRebuilt(database, table, order) || other?.wasRebuilt(database, table, order) == true
+    }
+
+    private func wasRebuilt(_ database: String, _ table: String, _ order: UInt64) -> Bool {
+        let position = count(upTo: order)
+        guard case .life(let life) = lives.find(name(database, table), after: position) else { return false }
+        return lives.lives[life].lastRebuild >= position
+    }
+
     /// Fills in what the event does not contain about the table's columns, as they were at that time.
     ///
     /// Each column gets at least its name. It gets the rest unless a later statement makes the old definition unknown.

@@ -43,6 +43,8 @@ struct TableLineage: Sendable {
         var birth: Int?
         var end: Int?
         var lastChange: Int
+        /// The number of the last ALTER TABLE that changed no column, but may have shifted times; -1 if there is none.
+        var lastRebuild = -1
         /// The numbers of the statements that removed or added rows without row events.
         var emptyings: [TableStatement.Emptying: [Int]] = [:]
         /// The table whose definition it was created with.
@@ -216,6 +218,9 @@ struct TableLineage: Sendable {
             lives[lives.count - 1].isOfGhost = true
             unfilled.insert(lives.count - 1)
             shadows.formUnion([name, TableName(database: name.database, table: ShadowName.changelog(ofGhost: name.table))])
+        case .alter(let name, let edits) where edits.isEmpty:
+            let life = life(of: name)
+            lives[life].lastRebuild = index
         case .alter(let name, let edits):
             alter(name, isHidden(name) ? .failure(Gap(hidden, by: index)) : .success(edits), index)
         case .unknown(let name, let reason): alter(name, .failure(Gap(reason, by: index)), index)

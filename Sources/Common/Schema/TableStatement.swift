@@ -11,6 +11,7 @@ public struct TableStatement: Hashable, Sendable {
         case createLike(TableName, TableName, keepsExisting: Bool)
         /// A new table whose columns the statement does not contain. The text is the reason.
         case createUnknown(TableName, String, keepsExisting: Bool)
+        /// Without edits, it is a rebuild: see ``TableHistory/wasRebuilt(database:table:since:)``.
         case alter(TableName, [ColumnEdit])
         /// - mayBeMissing: IF EXISTS.
         case rename(TableName, to: TableName, mayBeMissing: Bool)
@@ -25,9 +26,11 @@ public struct TableStatement: Hashable, Sendable {
         case createTemporary(TableName)
         case dropTemporary(TableName)
 
+        /// The tables whose columns, names or rows it changes.
         var tables: [TableName] {
             switch self {
-            case .create(let name, _, _), .createLike(let name, _, _), .createUnknown(let name, _, _), .alter(let name, _), .drop(let name),
+            case .alter(let name, let edits): edits.isEmpty ? [] : [name]
+            case .create(let name, _, _), .createLike(let name, _, _), .createUnknown(let name, _, _), .drop(let name),
                 .empty(let name, _), .unknown(let name, _):
                 [name]
             case .rename(let name, let newName, _): [name, newName]
@@ -57,6 +60,8 @@ public struct TableStatement: Hashable, Sendable {
             }
         }
 
+        var isRebuild: Bool { if case .alter(_, let edits) = self { edits.isEmpty } else { false } }
+
         /// How many changes of columns it has. They are kept in memory.
         var editCount: Int { if case .alter(_, let edits) = self { edits.count } else { 0 } }
     }
@@ -82,6 +87,12 @@ public struct TableStatement: Hashable, Sendable {
     ///
     /// If a statement is not understood, the result is not nil: the columns of the tables that it names are unknown from then on.
     public init?(_ query: borrowing QueryEvent, isMariaDB: Bool) {
+        self.init(orRebuild: query, isMariaDB: isMariaDB)
+        if isOnlyRebuild { return nil }
+    }
+
+    /// Also reads an ALTER TABLE that matters only for ``TableHistory/wasRebuilt(database:table:since:)``.
+    package init?(orRebuild query: borrowing QueryEvent, isMariaDB: Bool) {
         // Nearly every statement of a binlog is a BEGIN.
         guard Self.mayConcernTables(query.query) else { return nil }
         // MariaDB can write an ALTER TABLE as two events. The second one changes the table, unless it is a rollback.
@@ -110,6 +121,9 @@ public struct TableStatement: Hashable, Sendable {
         excerpt = StatementExcerpt.text(of: bytes, session.mode)
         textByteCount = bytes.count
     }
+
+    /// Whether it changes no table's columns, name or rows.
+    package var isOnlyRebuild: Bool { actions.allSatisfy { $0.isRebuild } }
 
     /// The same statement with other names of databases.
     public func renamingDatabases(_ newName: (String) -> String) -> TableStatement {

@@ -238,7 +238,7 @@ struct TableStatementParser {
         defined += [alteration.exchanged, alteration.newName].compactMap(\.self)
         if let misfit { throw misfit }
         if isOracle, !alteration.edits.isEmpty { throw reader.unexpected("types have another meaning with sql_mode ORACLE") }
-        // Without edits, the statement may still have changed values: see ``TableToday/mayHaveShiftedTimes``.
+        // Without edits, the statement may still have changed values: see ``TableHistory/wasRebuilt(database:table:since:)``.
         if !alteration.edits.isEmpty || mayShiftTimes { actions.append(.alter(table, alteration.edits)) }
         if let other = alteration.exchanged {
             actions += [.empty(table, .exchange), .empty(other, .exchange)]

@@ -273,6 +273,9 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 fail(Sent(kind: .row, place: difference.place), explain(difference))
             } else if let end {
                 try target.query(end)
+            } else if proves, isRehearsing {
+                // No row of a rehearsal depends on another. So the size of the transaction and its locks can be limited.
+                try target.query("ROLLBACK")
             }
         } catch { failure = withHint(error) }
         batch.removeAll(keeping: Self.keptBytes)

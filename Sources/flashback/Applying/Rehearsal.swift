@@ -1,7 +1,7 @@
 import Common
 import ToolArguments
 
-/// The tables into which all deleted rows are inserted once before the run, to prove them together. That is rolled back.
+/// The tables into which all deleted rows are inserted once before the run, to prove many together. Each proved part is rolled back.
 ///
 /// In a table without an index, the proof reads all rows, and it would do so for each transaction. Nothing in such a table connects its rows,
 /// neither a unique key nor a foreign key. So an INSERT stores the same values whenever it is executed, and the run need not read them again.

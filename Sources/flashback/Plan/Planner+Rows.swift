@@ -74,7 +74,7 @@ extension Planner {
             table.newWarnings.removeAll()
         }
         if needsNames { checkSQL(table, at: offset, input) }
-        if table.map.hasGeneratedKey, !needsNames, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
+        if table.map.hasGeneratedKey, !needsNames, !options.comparesRows, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
         for obstacle in table.lastObstacles { block(at: offset, input, obstacle.reason, needsSchema: obstacle.needsSchema) }
     }
 
@@ -103,11 +103,14 @@ extension Planner {
         if undone.insert(table, at: order) { transaction.touched.append(table.name) }
     }
 
-    /// Whether an undone table has other columns at the end of the log.
+    /// Whether an undone table has other columns at the end of the log, or may have got copies of the rows of another table.
     var hasAlteredTables: Bool {
         let history = schema?.history ?? definitions.history
-        return undone.hasAlteredTable
-            || undone.firstChanges.contains { history.hasChanged(database: $0.database, table: $0.table, since: $0.order) }
+        if undone.hasAlteredTable { return true }
+        return undone.firstChanges.contains { change in
+            history.hasChanged(database: change.database, table: change.table, since: change.order)
+                || history.whereabouts(database: change.database, table: change.table, since: change.order).swappedInEmptyBy != nil
+        }
     }
 
     /// Whether foreign keys may have changed other rows because of this event, without row events for those changes.

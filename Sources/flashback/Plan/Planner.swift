@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import ToolArguments
 
 /// Judges the events of transactions, and lists those that are to be undone.
 ///
@@ -50,8 +51,8 @@ struct Planner: ~Copyable {
     }
 
     /// Reads all statements that define tables. It must be called before the first file is entered.
-    mutating func readDefinitions(in sources: [DefinitionWalk.Source]) {
-        let read = DefinitionWalk.read(sources, into: definitions, meter: nil)
+    mutating func readDefinitions(in sources: [DefinitionWalk.Source], meter: ProgressMeter?) {
+        let read = DefinitionWalk.read(sources, into: definitions, meter: meter)
         (definitions, definitionGap, hasAllDefinitions) = (read.log, read.gap, true)
         plan.naming = definitions.history
     }

@@ -72,7 +72,12 @@ struct Preflight: ~Copyable {
     /// - Parameter next: The next input; nil for the end of the log.
     private mutating func takeDefinitions(before next: String?) {
         guard !planner.hasAllDefinitions, let lastFile else { return }
-        let read = DefinitionWalk.read(after: lastFile, before: next, named: order.nextFile?.name, into: planner.definitions)
+        // There is one line for progress. Between two inputs, it stays that of the inputs.
+        if next == nil { meter?.end() }
+        let laterMeter: ProgressMeter? = next == nil ? options.definitionMeter(of: nil) : nil
+        let read = DefinitionWalk.read(
+            after: lastFile, before: next, named: order.nextFile?.name, into: planner.definitions, meter: laterMeter)
+        laterMeter?.end()
         planner.definitions = read.log
         // ``InputOrder`` reports files that are missing between two inputs.
         if next == nil { planner.definitionGap = read.gap }

@@ -86,7 +86,8 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             if let naming, !UndoTable.knowsNames(of: map) { try? naming.complete(&map, at: order) }
             map.fate = history?.change(of: map, at: order)
             if schema?.markUses(in: &map) != true, hasWriterZone { map.markAllTimestamps() }
-            map.markShiftedTimes()
+            let wasRebuilt = history?.wasRebuilt(database: map.database, table: map.table, since: order) ?? false
+            map.markShiftedTimes(wasRebuilt: wasRebuilt)
         }
     }
 

@@ -34,6 +34,8 @@ import Testing
             ("USE x; CREATE TABLE u (a INT); DROP DATABASE x;", "t(*id e:a:b)"),
             ("/*!40000 ALTER TABLE `t` DISABLE KEYS */; ALTER TABLE elsewhere DROP e; GRANT ALTER, DROP ON t TO x;", "t(*id e:a:b)"),
             ("DELIMITER $$\nCREATE PROCEDURE p() BEGIN DO 1; DROP TABLE t; END$$\nDELIMITER ;\nALTER TABLE t DROP e;", "t(*id)"),
+            ("DELIMITER $$\nDROP PROCEDURE IF EXISTS p$$\nDELIMITER ;\nCREATE PROCEDURE p() DO 1;\nALTER TABLE t DROP e;", "t(*id)"),
+            ("DELIMITER $$\nALTER TABLE t DROP e$$\nRENAME TABLE t TO u$$", "u(*id)"),
             ("CREATE PROCEDURE p() BEGIN IF 1 THEN DO 1; END IF; DROP TABLE t; END; CALL p(); ALTER TABLE t DROP e;", "t(*id)"),
         ])
     func applied(statements: String, expected: String) throws { #expect(try Self.shown(Self.table + statements) == expected) }
@@ -49,6 +51,28 @@ import Testing
     func refused(statements: String, reason: String) throws {
         let error = try #require(throws: CodecError.self) { try Self.tables(Self.table + "\n" + statements) }
         #expect(error.reason == "the statement in line 3 cannot be applied, because \(reason)")
+    }
+
+    @Test func `A delimiter ends the statement before a CALL`() {
+        let statements = "DELIMITER $$\nCREATE PROCEDURE p() ALTER TABLE t DROP e$$\nSET @x=1$$ CALL p()$$"
+        #expect(throws: CodecError.self) { try Self.tables(Self.table + statements) }
+    }
+
+    @Test func `An ALTER that only copies the rows in a named zone is not a change of the table`() throws {
+        let change = "ALTER TABLE t MODIFY e ENUM('c','a','b')"
+        var log = try SchemaLog(today: Self.table + change)
+        log.add(change)
+        var session = TableStatement.Session(database: "d")
+        session.clock.timeZone = "Europe/Berlin"
+        let read = TableStatement("ALTER TABLE t FORCE, ALGORITHM=COPY", session)
+        let rebuild = try #require(read)
+        #expect(rebuild.isOnlyRebuild && rebuild.tables.isEmpty)
+        log.history.add(rebuild, at: 2, place: "#2")
+        #expect(!log.history.hasChanged(database: "d", table: "t", since: 1))
+        #expect(log.history.wasRebuilt(database: "d", table: "t", since: 1))
+        #expect(!log.history.wasRebuilt(database: "d", table: "t", since: 2))
+        let map = try TableMapEvent.mapping("t", "id INT, e ENUM('a','b')")
+        #expect(log.columns(of: map, at: 0) == "id, e(a|b)")
     }
 
     @Test func `Charsets, NOT NULL, triggers and foreign keys follow the statements`() throws {
