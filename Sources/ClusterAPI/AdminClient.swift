@@ -275,8 +275,9 @@ package struct AdminClient: Sendable {
         } catch let error as NIOTooManyBytesError {
             throw ClusterError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
         } catch {
-            let failure = ClusterError(
+            var failure = ClusterError(
                 .unreachable, "\(endpoint) (\(Self.reason(error, within: time))\(Self.schemeAdvice(error, endpoint)))")
+            failure.isUnknownName = (error as? LookupError) == LookupError.unknownName
             http.forgetAddress(of: endpoint)
             // A request is cancelled if another node has answered.
             if !Task.isCancelled { known.addresses.withLock { $0.failed(endpoint, failure, after: ContinuousClock.now - start, at: .now) } }

@@ -17,6 +17,8 @@ package struct ClusterError: Error, Hashable {
     package var hint: String?
     /// The error code in the API's answer; nil if the API did not report the error.
     package var reason: String?
+    /// Whether the name service has answered that the node's name has no address.
+    package var isUnknownName: Bool = false
 
     package init(_ code: Code, _ message: String, hint: String? = nil, reason: String? = nil) {
         self.code = code

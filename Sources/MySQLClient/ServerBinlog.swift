@@ -76,6 +76,9 @@ public final class ServerBinlog {
         stream = try DumpStream(DumpRequest(start, follows: follows, serverID: serverID), on: connection)
     }
 
+    /// The server's `server_uuid`, or the equivalent of MariaDB.
+    package var serverIdentity: String { server.identity }
+
     /// Whether a read would have to wait for the server.
     public var isIdle: Bool { stream.isIdle }
 

@@ -36,7 +36,7 @@ enum OpenAPIDescriptions {
         "Member.name": "The member's name.",
         "MemberAddition.name": "The node's --name.",
         "MemberAddition.rejoin":
-            "Whether the node replaces an unreachable member with its name and address, and may have a log from before its removal.",
+            "Whether the node replaces an unreachable member with its name and address.",
         "role": "What the member does. A learner copies the log and does not vote yet.",
         "reachable": "Whether the node that answers has heard from the member in the last three seconds.",
         "match_index": "The last entry up to which the member's log is known to equal the leader's. Null if it is not known.",

@@ -223,7 +223,10 @@ struct Flashback: ParsableCommand {
         if target.rewind, let url = target.apply { return try rewind(undo, at: url) }
         do throws(ToolError) {
             let server = try target.url.map { url throws(ToolError) in
-                try Target(url, passwordFile: passwordFile, isLogged: !target.disableLogBin, writerZone: zone.writerTimeZone) {
+                try Target(
+                    url, uuid: target.targetUuid, passwordFile: passwordFile, isLogged: !target.disableLogBin,
+                    writerZone: zone.writerTimeZone
+                ) {
                     logLine(.warning, $0)
                 }
             }
@@ -280,7 +283,9 @@ struct Flashback: ParsableCommand {
         let refusal: RewindRefusal?
         do throws(ToolError) {
             var rewind = try Rewind(undo, logLine: logLine) { (isLogged) throws(ToolError) in
-                try Target(url, passwordFile: passwordFile, isLogged: isLogged, writerZone: zone.writerTimeZone) { logLine(.warning, $0) }
+                try Target(url, uuid: target.targetUuid, passwordFile: passwordFile, isLogged: isLogged, writerZone: zone.writerTimeZone) {
+                    logLine(.warning, $0)
+                }
             }
             refusal = try rewind.run(inputs)
         } catch { throw report(error) }

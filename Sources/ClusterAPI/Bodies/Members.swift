@@ -86,7 +86,7 @@ public struct MemberAddition: RequestParameters {
     public var name: String
     /// The address of its peer port, as `host:port`.
     public var peer: String
-    /// Whether the node may replace a member with its name and address, and may have a log of this cluster. Releases up to 0.4.0 refuse it.
+    /// Whether the node may replace a member with its name and address. Releases up to 0.4.0 refuse it.
     package var rejoin: Bool?
 
     /// The port if `peer` has none.

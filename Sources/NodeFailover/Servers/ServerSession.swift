@@ -26,11 +26,7 @@ struct ServerSession {
             do throws(ClientError) {
                 let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
                 try connection.useStandardSession()
-                // The name, or its last known address, may lead to another server than the one that was asked about its state.
-                let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
-                guard target.serverUUID.isEmpty || found == target.serverUUID else {
-                    throw ClientError(.unreachable, at: connection.endpoint, "another server answers there, with the server_uuid \(found)")
-                }
+                try target.checkIdentity(of: connection)
                 self.connection = connection
                 return
             } catch {
@@ -252,5 +248,20 @@ struct ServerSession {
     /// A channel that does not run if there is none.
     private func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
         ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
+    }
+}
+
+/// A name, or its last known address, may lead to another server than the one that was asked about its state.
+extension ServerTarget {
+    func checkIdentity(of connection: MySQLConnection) throws(ClientError) {
+        let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
+        try checkIdentity(found, at: connection.endpoint)
+    }
+
+    /// - Parameter found: the `server_uuid` of the server that has answered.
+    func checkIdentity(_ found: String, at endpoint: String) throws(ClientError) {
+        guard serverUUID.isEmpty || found == serverUUID else {
+            throw ClientError(.unreachable, at: endpoint, "another server answers there, with the server_uuid \(found)")
+        }
     }
 }

@@ -89,6 +89,7 @@ struct SurplusCopy {
     private func dump(_ file: String, from offset: UInt64) throws(ClientError) -> DumpStream {
         let connection = try MySQLConnection(to: target.url, password: target.password)
         target.tools.stopper.watch(connection)
+        try target.checkIdentity(of: connection)
         return try DumpStream(DumpRequest(.file(file, position: offset), follows: false), on: connection)
     }
 
@@ -97,6 +98,7 @@ struct SurplusCopy {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
         let binlog = try ServerBinlog(
             at: target.url, password: target.password, wanted: .init(included: wanted), follows: false, stopper: target.tools.stopper)
+        try target.checkIdentity(binlog.serverIdentity, at: target.name)
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.chunkBytes, alignment: 16)
         defer { buffer.deallocate() }
         files = []

@@ -136,13 +136,15 @@ struct SurplusUndoing {
         // Each run replaces the file. It lists what cannot be undone. `flashback` limits the number of these lines.
         let output = "\(copy.folder)/flashback.log"
         try? FileManager.default.removeItem(atPath: output)
+        // The program looks up the server's name again.
+        let identity: [String] = target.serverUUID.isEmpty ? [] : ["--target-uuid", target.serverUUID]
         let program = ChildProgram(
             name: "flashback",
             arguments: [
                 "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.folder, "--log-level", "error",
                 "--gtid",
                 "\(copy.gtids)",
-            ] + copy.files,
+            ] + identity + copy.files,
             environment: ["MYSQL_PWD": target.password.withBytes { String(decoding: $0, as: UTF8.self) }], output: output)
         let milliseconds = Self.flashbackMinutes * 60_000
         let deadline = MonotonicTime.inMilliseconds(milliseconds)

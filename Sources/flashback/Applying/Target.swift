@@ -33,10 +33,13 @@ final class Target {
     /// Connects, and sets the session variables that the statements need.
     ///
     /// - Parameters:
+    ///   - uuid: the `server_uuid` that the server must have; nil for any server.
     ///   - isLogged: whether changes are written to the server's binary log.
     ///   - writerZone: nil for the zone with which the server's sessions begin.
-    init(_ text: String, passwordFile: String?, isLogged: Bool = true, writerZone: WriterZone?, logLine: (String) -> Void) throws(ToolError)
-    {
+    init(
+        _ text: String, uuid: String? = nil, passwordFile: String?, isLogged: Bool = true, writerZone: WriterZone?,
+        logLine: (String) -> Void
+    ) throws(ToolError) {
         progressDatabase = isLogged ? RunProgress.database : RunProgress.localDatabase
         do throws(ClientError) {
             let url: MySQLURL
@@ -51,6 +54,14 @@ final class Target {
             connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
             name = credentials.url.withoutPassword
         } catch { throw ToolError(error) }
+        if let uuid {
+            let found = try query("SELECT @@GLOBAL.server_uuid LIMIT 1").text(row: 0, column: 0) ?? ""
+            guard found.lowercased() == uuid.lowercased() else {
+                throw ToolError(
+                    .unreachable, file: connection.endpoint, "another server answers there, with the server_uuid \(found)",
+                    hint: "check where the address leads")
+            }
+        }
         zone = SessionZone(writers: try checked(writerZone))
         try setSession()
         // The server's defaults could cut the schema short, or refuse to read it.

@@ -35,6 +35,9 @@ struct TargetOptions: ParsableArguments {
                 + "or end XA transactions. A node does this for a former primary."))
     var rewind = false
 
+    @Option(help: ArgumentHelp("With --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
+    var targetUuid: String?
+
     /// The server's URL.
     var url: String? { apply ?? verify }
 
@@ -43,6 +46,7 @@ struct TargetOptions: ParsableArguments {
         guard !undone || verify != nil else { throw ValidationError("--undone is only for --verify") }
         guard !disableLogBin || apply != nil else { throw ValidationError("--disable-log-bin is only for --apply") }
         guard !rewind || disableLogBin && !dryRun else { throw ValidationError("--rewind needs --disable-log-bin, and has no --dry-run") }
+        guard targetUuid == nil || url != nil else { throw ValidationError("--target-uuid is only for --apply and --verify") }
         guard apply == nil || verify == nil else { throw ValidationError("--apply and --verify cannot be combined") }
         guard let url else { return }
         do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }

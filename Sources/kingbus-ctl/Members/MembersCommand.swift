@@ -105,7 +105,8 @@ struct MembersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Removes a member from the cluster.",
             discussion: """
-                The node keeps its data directory, but cannot use it any more. Empty the directory before you add the node again.
+                The node keeps its data directory, but cannot use it any more. Empty the directory before you add the node again. \
+                A node with --rejoin moves it aside at its next start, and then joins again.
 
                 EXAMPLES
                   kingbus-ctl members remove n3 --dry-run

@@ -9,12 +9,8 @@ enum MemberChange {
     /// - Parameters:
     ///   - hello: the answer of the node at the address.
     ///   - peer: that address.
-    ///   - mayHaveLog: whether the node may be a removed member of this cluster. It has forgotten neither its vote nor its log, so for the
-    ///     others it is like a learner that is behind.
     /// - Returns: nil if the node is a member already, at this address.
-    static func adding(
-        _ name: String, _ hello: PeerHello, at peer: String, to membership: Membership, mayHaveLog: Bool = false
-    ) throws(AdminError) -> Membership? {
+    static func adding(_ name: String, _ hello: PeerHello, at peer: String, to membership: Membership) throws(AdminError) -> Membership? {
         guard hello.name == name else {
             throw AdminError(
                 .conflict, code: "other_name", message: "the --name of the node at \(peer) is '\(hello.name)', not '\(name)'",
@@ -33,9 +29,10 @@ enum MemberChange {
                 .conflict, code: "name_taken", message: "'\(name)' is a member already, with another data directory",
                 hint: "Remove it first: kingbus-ctl members remove \(name). Then add it again.")
         }
-        guard hello.clusterID == nil || mayHaveLog else {
+        // After --force-new-cluster, logs with one cluster id can have different entries with the same index and term. Raft cannot see that.
+        guard hello.clusterID == nil else {
             throw AdminError(
-                .conflict, code: "not_empty", message: "'\(name)' at \(peer) belongs to a cluster already",
+                .conflict, code: notEmptyCode, message: "'\(name)' at \(peer) belongs to a cluster already",
                 hint: "Stop it, empty its data directory, and start it again.")
         }
         next.members.append(
@@ -143,6 +140,7 @@ enum MemberChange {
         return member
     }
 
+    static let notEmptyCode = "not_empty"
     static let notCaughtUpCode = "not_caught_up"
 
     private static func notCaughtUp(_ message: String, hint: String) -> AdminError {

@@ -208,7 +208,8 @@ final class Node: AdminBackend, Sendable {
     private var rejoining: Rejoining {
         Rejoining(
             hasLeader: { [consensus] in consensus.hasLeader },
-            joining: { [self] in configuration.rejoins ? Joining(loaded.withLock { $0.configuration }) : nil }, logger: logger)
+            joining: { [self] in configuration.rejoins ? Joining(loaded.withLock { $0.configuration }) : nil },
+            directory: log.directory, end: { NodeFailure().end($0) }, logger: logger)
     }
 
     /// Connects the parts, and starts consensus.

@@ -11,7 +11,7 @@ import NodePeers
 /// - With `--initial-cluster`, the first node in the list creates it, once all others have answered that they are empty and have the same list.
 ///   The others receive the log's first entry.
 /// - With `--join`, the node asks a member to add it, and then receives the first entry too.
-/// - With both, the node joins if it finds a cluster, or is not in the list. No cluster is created while a node of either option has one.
+/// - With both, the node joins if it finds a cluster, or is not in the list. It creates none while a node of either option may have one.
 ///
 /// A node that has lost its data directory receives nothing until the old member is removed and the new one added: by an operator, or by
 /// the leader if the node has `--rejoin`.
@@ -66,9 +66,17 @@ actor Formation {
                 case .unknown: break
                 }
             }
-            let mayCreate = seeds && found.count == others.count
+            var mayCreate = seeds && found.count == others.count
             // The cluster may have grown beyond the list, and all nodes of the list may have lost their data.
-            if mayCreate, let joining, await joining.without(found.map(\.admin)).findsCluster() { clusterExists = true }
+            if mayCreate, let joining {
+                switch await joining.without(found.map(\.admin)).findCluster() {
+                case .cluster: clusterExists = true
+                case .noCluster: break
+                case .unknown(let reason):
+                    mayCreate = false
+                    logLine("--join", "no cluster is created, because a node of --join may have one: \(reason)")
+                }
+            }
             if clusterExists, let joining {
                 try await join(joining, phase)
                 continue

@@ -25,22 +25,40 @@ struct Joining: Sendable {
     ///
     /// - Throws: the reason for a refusal. The exit code is 77 if it does not help to ask again.
     func ask() async throws(NodeError) {
-        do throws(ClusterError) {
-            try await send { client async throws(ClusterError) in try await client.post("/v1/members", addition) }
-        } catch {
+        do throws(ClusterError) { try await request() } catch {
             throw NodeError("this node cannot join the cluster: \(error)", exitCode: error.code == .notPermitted ? 77 : 1)
         }
     }
 
-    /// Whether a node answers that belongs to a cluster, with or without a leader. A node that refuses the token may belong to one, too.
-    func findsCluster() async -> Bool {
-        guard !urls.isEmpty else { return false }
-        do throws(ClusterError) {
-            try await send { client async throws(ClusterError) in try await client.get("/v1/members") { _ in true } }
-            return true
-        } catch {
-            return error.code != .unreachable
+    /// Like ``ask()``, but throws the cluster's own error.
+    func request() async throws(ClusterError) {
+        try await send { client async throws(ClusterError) in try await client.post("/v1/members", addition) }
+    }
+
+    enum Finding: Hashable, Sendable {
+        case cluster
+        case noCluster
+        /// A node may have a cluster, but does not answer, for this reason.
+        case unknown(String)
+    }
+
+    /// Asks each address whether its node belongs to a cluster, with or without a leader. A node that refuses the token may belong to one, too.
+    ///
+    /// Only an empty node and a name without an address count as no cluster. A refused connection does not: a member may be restarting.
+    func findCluster() async -> Finding {
+        let emptyMessage = StartPhase.founding([], isShort: false).message
+        var finding = Finding.noCluster
+        for url in urls {
+            do throws(ClusterError) {
+                try await send { client async throws(ClusterError) in try await client.get("/v1/members", from: url) }
+                return .cluster
+            } catch {
+                guard error.code == .unreachable else { return .cluster }
+                let isEmpty = error.reason == "no_leader" && error.message.hasPrefix("\(url): \(emptyMessage)")
+                if !isEmpty, !error.isUnknownName { finding = .unknown(error.message) }
+            }
         }
+        return finding
     }
 
     private func send(_ request: (AdminClient) async throws(ClusterError) -> AdminClient.Answer) async throws(ClusterError) {

@@ -1,8 +1,11 @@
+import ClusterAPI
+import Glibc
 import Logging
 import NodeBase
 import ServiceLifecycle
 
-/// Asks the cluster to add this node again, with its log, if the node was removed before this process started: `--rejoin`.
+/// Finds out whether this node was removed before this process started: `--rejoin`. Its log may then have another history than the cluster's.
+/// So it moves its data directory aside and ends, and joins as an empty node at its next start.
 ///
 /// It ends as soon as the node has a leader. So a member that is removed while it runs stays removed until its next start.
 struct Rejoining: Service {
@@ -13,6 +16,9 @@ struct Rejoining: Service {
     let hasLeader: @Sendable () -> Bool
     /// With the token that is in use now; nil without `--rejoin`.
     let joining: @Sendable () -> Joining?
+    let directory: String
+    /// Ends the process at once with this message, because the log has lost its directory.
+    let end: @Sendable (String) -> Void
     let logger: Logger
 
     func run() async throws {
@@ -30,10 +36,31 @@ struct Rejoining: Service {
     private func askAgainAndAgain() async {
         var logged = ""
         while (try? await Task.sleep(for: Self.requestPause)) != nil {
-            do throws(NodeError) { try await joining()?.ask() } catch {
-                if error.description != logged, !Task.isCancelled { logger.info("there is no leader yet, and \(error)") }
-                logged = error.description
+            do throws(ClusterError) { try await joining()?.request() } catch {
+                guard !hasLeader(), !Task.isCancelled else { return }
+                var problem = "there is no leader yet, and this node cannot join the cluster: \(error)"
+                let isRemoved = error.reason == MemberChange.notEmptyCode
+                if isRemoved {
+                    guard let reason = moveAside() else { return }
+                    problem =
+                        "this node was removed, and \(directory) cannot be renamed: \(reason). Stop it, move its data away, and start it"
+                }
+                if problem != logged { logger.log(level: isRemoved ? .warning : .info, "\(problem)") }
+                logged = problem
             }
         }
+    }
+
+    /// Renames the data directory, and ends the process.
+    ///
+    /// - Returns: the reason if the directory cannot be renamed.
+    private func moveAside() -> String? {
+        var path = directory
+        while path.hasSuffix("/") { path.removeLast() }
+        let aside = "\(path).removed-\(time(nil))"
+        // With the slash, a symbolic link is refused. Otherwise the new directory could be on another disk.
+        guard rename(path + "/", aside) == 0 else { return String(cString: strerror(errno)) }
+        end("this node was removed from its cluster. Its data is now in \(aside), which can be deleted. Start it again to let it join")
+        return nil
     }
 }

@@ -67,6 +67,23 @@ extension IntegrationTests {
             #expect(try await server.tableChecksums("fb") == before)
         }
 
+        @Test("a server with another server_uuid is not changed")
+        func otherServer() async throws {
+            let server = try await MySQLServer.start("rewind", options: [])
+            try await server.execute(Self.user + Self.tables)
+            let surplus = try await Surplus(["UPDATE t SET n = 5"], at: server)
+            let own = try await server.value("SELECT @@server_uuid")
+            let start: [String] = ["--apply", "mysql://kingbus@127.0.0.1:\(server.port)", "--rewind", "--disable-log-bin", "--target-uuid"]
+            for uuid in ["11111111-1111-1111-1111-111111111111", own] {
+                let result = try await Command.run(
+                    Repository.program("flashback"), start + [uuid] + surplus.arguments,
+                    environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"])
+                let value = try await server.value("SELECT n FROM fb.t WHERE id = 1")
+                #expect(result.status == .code(uuid == own ? 0 : 69), "\(result.errors)")
+                #expect(value == (uuid == own ? "0" : "5"))
+            }
+        }
+
         @Test("a trigger needs a privilege only if the undoing would fire it, and its rows are compared like others")
         func triggerKinds() async throws {
             let server = try await MySQLServer.start("rewind", options: ["--replica-skip-errors=1062"])

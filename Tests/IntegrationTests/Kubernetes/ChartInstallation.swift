@@ -94,7 +94,8 @@ final class ChartInstallation {
         do {
             for pod in 0..<count {
                 try await eventually("pod \(pod) to be ready", pausingUpTo: .seconds(1)) {
-                    try await kubernetes.passes("readinessProbe", pod)
+                    for number in 0..<count { try await kubernetes.restartIfRemoved(number) }
+                    return try await kubernetes.passes("readinessProbe", pod)
                 }
             }
             try await eventually("\(count) voters with all transactions", pausingUpTo: .seconds(1)) {

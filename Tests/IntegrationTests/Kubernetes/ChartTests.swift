@@ -51,6 +51,9 @@ extension IntegrationTests {
             #expect(chart["Job"].texts("metadata.annotations")["helm.sh/hook"] == "pre-upgrade,pre-rollback")
             #expect(try await RenderedChart(["replicas=5"])["StatefulSet"].at("spec.template") == template)
             #expect(try await RenderedChart(["options.log-format=json"])["StatefulSet"].at("spec.template") != template)
+            let outside = try await RenderedChart(["mysqlAdvertise=$(POD_NAME).example.com:3307"])["StatefulSet"]
+            let arguments = outside.list("spec.template.spec.containers")[0].list("args").map { $0.string ?? "" }
+            #expect(arguments.contains("--mysql-advertise=$(POD_NAME).example.com:3307"))
         }
 
         @Test(
@@ -84,6 +87,11 @@ extension IntegrationTests {
             for pod in 0..<3 { try await eventually("pod \(pod) to show the new certificate") { try await shows(new, pod) } }
             try await installation.settle(pods: 3)
             #expect((0..<3).allSatisfy { !kubernetes.log($0).contains("other users") })
+
+            // A Job without a name service cannot know which pods run.
+            try kubernetes.loseNames()
+            let blind = try await kubernetes.runHook(of: installation.chart(["replicas=1"]))
+            #expect(blind.status == .code(1) && blind.errors.contains("No pod is stopped"), "\(blind.errors)")
         }
 
         @Test(
@@ -118,14 +126,14 @@ extension IntegrationTests {
             try await replace([0])
             try await installation.settle(pods: 3)
 
-            // Removed members stay removed while they run. After their next start they continue with their logs, which are behind.
+            // Removed members stay removed while they run. After their next start they move their logs aside, and join as empty nodes.
             try await installation.upgrade("replicas=5")
             try await installation.settle(pods: 5)
             try await installation.upgrade("replicas=3")
             try await installation.settle(pods: 3)
             try await installation.upgrade("replicas=5")
             try await installation.settle(pods: 5)
-            #expect([3, 4].filter(isNew) == [])
+            #expect([3, 4].filter(isNew) == [3, 4])
 
             // Pod 2 would be alone.
             try await kubernetes.stop([0, 1])

@@ -6,7 +6,7 @@ import Yams
 /// Runs the pods of the rendered chart as processes, in the way in which the manual of Kubernetes describes it.
 ///
 /// A pod has its own network, and its own root folder with the volumes at their rendered paths. It runs as the rendered user, and has only
-/// the rendered variables. Host names come from one file `/etc/hosts`. Nothing restarts a pod that ends.
+/// the rendered variables. Host names come from one file `/etc/hosts`. Only a call restarts a pod that ends.
 final class ImitatedKubernetes {
     let network: NamespaceNetwork
     private(set) var chart: RenderedChart
@@ -66,6 +66,13 @@ final class ImitatedKubernetes {
         }
     }
 
+    /// Restarts a pod that has ended after it has moved its data directory aside.
+    func restartIfRemoved(_ number: Int) async throws {
+        guard log(number).contains("Start it again to let it join") else { return }
+        try await stop([number])
+        try await start([number])
+    }
+
     /// Stops pods at the same time. Their volumes stay.
     func stop(_ numbers: [Int]) async throws {
         let stopping = numbers.compactMap { pods.removeValue(forKey: $0) }
@@ -118,8 +125,12 @@ final class ImitatedKubernetes {
         let hasNames = service.text("spec.clusterIP") == "None" && service.at("spec.publishNotReadyAddresses").bool == true
         let domain = "\(service.text("metadata.name")).\(RenderedChart.namespace).svc.cluster.local"
         let lines = numbers.map { "\(network.members[$0].address) \(name($0)).\(domain)\n" }
-        try writeForAll(hasNames ? lines.joined() : "", to: "etc/hosts")
+        let api = "\(network.primary.address) kubernetes.default.svc.cluster.local\n"
+        try writeForAll(api + (hasNames ? lines.joined() : ""), to: "etc/hosts")
     }
+
+    /// Lets all lookups fail, until pods are started or stopped.
+    func loseNames() throws { try writeForAll("", to: "etc/hosts") }
 
     private func writeForAll(_ text: String, to name: String) throws {
         let new = try folder.write(text, to: name + ".new")

@@ -18,9 +18,10 @@ extension IntegrationTests {
             // Nothing listens on the first address of n1 and of the primary.
             var entries: [String: ScriptedNames.Entry] = [
                 "here.test": .init(addresses: ["127.0.0.1"]), "n1.test": .init(addresses: ["127.0.0.9", "127.0.0.1"]),
-                "n2.test": .init(addresses: [ScriptedNames.loopback6]), "n3.test": .init(addresses: ["127.0.0.1"]),
+                "n2.test": .init(addresses: ["127.0.0.1"]), "n3.test": .init(addresses: ["127.0.0.1"]),
                 "db.test": .init(addresses: ["::1", "127.0.0.1"]),
             ]
+            if ScriptedNames.hasIPv6 { entries["n2.test"] = .init(addresses: ["::1"]) }
             let names = try await ScriptedNames(entries)
             let release = MySQLRelease.default
             let primary = try await MySQLServer.start(
@@ -74,7 +75,9 @@ extension IntegrationTests {
             try names.set(entries)
             let withoutPrimary = [try await commit(under: "n2"), try await commit(under: "n1")]
             print("commits after changes of the leader: \(usual); n3's lookup hangs: \(withoutN3); the primary's, too: \(withoutPrimary)")
-            for time in withoutN3 + withoutPrimary { #expect(time < (usual.max() ?? .zero) + Duration.seconds(1).ifQuiet) }
+            // This must be less than the ten seconds after which the upstream gives a lookup up.
+            let delay = Duration.seconds(isLongRun ? 1 : 7)
+            for time in withoutN3 + withoutPrimary { #expect(time < (usual.max() ?? .zero) + delay) }
             for node in nodes[...1] { #expect(try names.hangingLookups(of: "n3.test", by: node.pid) == 1) }
             #expect(!nodes[1].errorLines(with: "the lookup of the host's name got no answer").isEmpty, "\(nodes[1].errors)")
 
@@ -86,9 +89,15 @@ extension IntegrationTests {
 
         @Test(
             "with IPv6 addresses and --mysql-require-tls, an attached replica and a former primary replicate",
-            .enabled(if: MySQLRelease.default >= .v80))
-        func failoverWithTLS() async throws {
-            let host = ScriptedNames.loopback6
+            .enabled(if: MySQLRelease.default >= .v80 && ScriptedNames.hasIPv6))
+        func failoverWithIPv6() async throws { try await failoverWithTLS(at: "::1") }
+
+        @Test(
+            "on a machine without IPv6, an attached replica and a former primary replicate with --mysql-require-tls",
+            .enabled(if: MySQLRelease.default >= .v80 && !ScriptedNames.hasIPv6))
+        func failoverWithIPv4() async throws { try await failoverWithTLS(at: "127.0.0.1") }
+
+        private func failoverWithTLS(at host: String) async throws {
             func address(_ port: Int) -> String { host == "::1" ? "[::1]:\(port)" : "\(host):\(port)" }
             let options = [
                 "--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1",

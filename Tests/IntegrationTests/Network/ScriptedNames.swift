@@ -8,10 +8,9 @@ final class ScriptedNames: Sendable {
         var milliseconds: Int? = 0
     }
 
-    /// IPv6's loopback address, or IPv4's on a machine without IPv6.
-    static let loopback6 =
+    /// Whether this machine has the address `::1`.
+    static let hasIPv6 =
         (try? String(contentsOfFile: "/proc/net/if_inet6", encoding: .utf8))?.contains(String(repeating: "0", count: 31) + "1 ") == true
-        ? "::1" : "127.0.0.1"
 
     private static let source = #"""
         #define _GNU_SOURCE

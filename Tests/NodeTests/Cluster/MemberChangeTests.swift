@@ -50,12 +50,6 @@ import Testing
         #expect(try MemberChange.adding("n3", hello, at: "elsewhere:7707", to: next) == nil)
     }
 
-    @Test func `a removed member that rejoins becomes a learner with its log`() throws {
-        let hello = hello("n4", clusterID: SourceID(high: 1, low: 1))
-        let next = try MemberChange.adding("n4", hello, at: "kb4:7707", to: ClusterFixture.membership, mayHaveLog: true)
-        #expect(next?.members.map(\.role) == [.voter, .voter, .voter, .learner])
-    }
-
     @Test func `a node only replaces a silent member with its name and address, and another data directory`() throws {
         let membership = ClusterFixture.membership
         func names(_ hello: PeerHello, at peer: String) throws -> [String]? {

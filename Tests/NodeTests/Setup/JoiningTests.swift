@@ -50,6 +50,16 @@ import Testing
         #expect(error?.description.contains("no node answers: http://127.0.0.1:1") == true)
     }
 
+    @Test func `a member has a cluster, and a refused connection proves nothing`() async throws {
+        let fixture = AdminFixture()
+        try await fixture.server().whileRunning { bound in
+            let found = await joining("http://\(bound)").findCluster()
+            #expect(found == .cluster)
+        }
+        let silent = await joining("http://127.0.0.1:1").findCluster()
+        #expect(silent != .cluster && silent != .noCluster)
+    }
+
     @Test func `with TLS, the cluster's certificate must be signed by the given CA`() async throws {
         let certificates = try NIOSSLCertificate.fromPEMBytes(Array(AdminCertificate.certificate.utf8))
         let tls = TLSConfiguration.makeServerConfiguration(

@@ -49,6 +49,10 @@ service:
   type: ClusterIP
   annotations: {}
 
+# The address of each node for MySQL servers outside Kubernetes, such as $(POD_NAME).kingbus.example.com:3307. You must lead each such name to
+# its pod. The default is the name of the pod, which only works inside Kubernetes.
+mysqlAdvertise: ""
+
 clusterDomain: cluster.local
 # Use "[::]" if the pods have IPv6 addresses.
 listenAddress: 0.0.0.0

@@ -23,18 +23,20 @@ extension Node {
             throw .badRequest("peer is not an address", hint: "Write it as host:7707.")
         }
         let hello = try await ask(addition.name, at: address)
-        // A member that --force-new-cluster has left behind may have another history.
-        let isFormer = log.recovered.formerMembers.contains { $0.name == hello.name && $0.incarnation == hello.incarnation }
-        let rejoins = addition.rejoin == true && hello.name == addition.name && !isFormer
+        let rejoins = addition.rejoin == true && hello.name == addition.name
         if rejoins {
             let view = clusterView()
             try await changeMembership { membership, _ throws(AdminError) in
                 try MemberChange.removingPredecessor(of: hello, at: "\(address)", from: membership, isReachable: view.isReachable)
             }
         }
-        try await changeMembership { membership, _ throws(AdminError) in
+        try await changeMembership { membership, consensus throws(AdminError) in
+            // A node that is refused for its log gives that log up. So its removal must be committed.
+            if rejoins, hello.clusterID != nil, consensus.committed.snapshot.state.membership != membership {
+                throw AdminError(ProposalError.changeInProgress)
+            }
             // A node with the log of another cluster has refused to answer.
-            let next = try MemberChange.adding(addition.name, hello, at: "\(address)", to: membership, mayHaveLog: rejoins)
+            let next = try MemberChange.adding(addition.name, hello, at: "\(address)", to: membership)
             try membership.checkGrowth(to: next)
             return next
         }

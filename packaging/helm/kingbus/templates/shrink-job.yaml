@@ -28,8 +28,15 @@ spec:
           args:
             - |
               if ! members=$(kingbus-ctl members list --output json); then
-                # An upgrade that stops no pod may be the one that repairs the cluster.
-                getent hosts {{ $name }}-{{ int .Values.replicas }}.{{ include "kingbus.podDomain" . }} >/dev/null || exit 0
+                # An upgrade that stops no pod may be the one that repairs the cluster. getent has the same exit code for a missing name
+                # and for a failed lookup, so a name that always exists must be found before and afterwards.
+                lookups_work() { getent hosts kubernetes.default.svc.{{ .Values.clusterDomain }} >/dev/null; }
+                stops_no_pod() {
+                  for number in $(seq {{ int .Values.replicas }} 9); do
+                    if getent hosts "{{ $name }}-$number.{{ include "kingbus.podDomain" . }}" >/dev/null; then return 1; fi
+                  done
+                }
+                if lookups_work && stops_no_pod && lookups_work; then exit 0; fi
                 echo "No pod is stopped, because the cluster cannot be asked to remove its member." >&2
                 exit 1
               fi

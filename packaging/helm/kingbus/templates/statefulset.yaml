@@ -57,7 +57,7 @@ spec:
             - --config=/etc/kingbus/kingbus.yaml
             - --name=$(POD_NAME)
             - --peer-advertise=$(POD_NAME).{{ include "kingbus.podDomain" . }}:7707
-            - --mysql-advertise=$(POD_NAME).{{ include "kingbus.podDomain" . }}:3307
+            - --mysql-advertise={{ .Values.mysqlAdvertise | default (printf "$(POD_NAME).%s:3307" (include "kingbus.podDomain" .)) }}
             - --admin-advertise=$(POD_NAME).{{ include "kingbus.podDomain" . }}:8707
           # It answers from the start on, also while the node opens a large log or has no leader.
           livenessProbe:
