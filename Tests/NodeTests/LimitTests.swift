@@ -31,6 +31,7 @@ import Testing
             "connections to a node's MySQL port": ["NodeServing/Connection/ServingBudget maxConnections"],
             "connections of one user there": [],
             "readers with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
+            "TLS connections with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
             "bytes that wait in the kernel for one reader": ["NodeServing/Connection/MySQLPort maxUnsentBytes"],
             "time to log in there": ["NodeServing/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],

@@ -24,6 +24,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case secretLost = "secret_lost"
     case segmentDamaged = "segment_damaged"
     case consumerPurged = "consumer_purged"
+    case definitionsUnavailable = "definitions_unavailable"
 
     // MARK: The registered MySQL servers
 

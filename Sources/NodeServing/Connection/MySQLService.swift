@@ -81,7 +81,9 @@ package final class MySQLService: Sendable {
         catchUp(completion)
     }
 
-    /// Sets whether there has been no leader for a long time.
+    /// Whether there has been no leader for a long time.
+    package var isCutOff: Bool { isolation.withLock { $0.isCutOff } }
+
     package func setCutOff(_ isCutOff: Bool) { isolation.withLock { $0.isCutOff = isCutOff } }
 
     /// Whether a replica should ask another node: this one is cut off, and has nothing that the replica lacks.
@@ -91,7 +93,7 @@ package final class MySQLService: Sendable {
     /// once for each request.
     func sendsOn(_ request: ReplicaRequest) -> Bool {
         guard case .gtids(let held) = request.start, !request.replicaUUID.isEmpty else { return false }
-        let isUseless = isolation.withLock { $0.isCutOff } && committed.snapshot.state.executed.isSubset(of: held)
+        let isUseless = isCutOff && committed.snapshot.state.executed.isSubset(of: held)
         return isolation.withLock { isolation in
             let count = isolation.counts[request.replicaUUID, default: 0]
             guard isUseless, count < Self.maxSentOn, isolation.counts.count < ServingBudget.maxConnections else {

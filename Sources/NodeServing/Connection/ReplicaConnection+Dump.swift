@@ -83,7 +83,8 @@ extension ReplicaConnection {
     private func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         // A wrong sequence number in an ACK must not end the dump.
         parser.checksSequence = false
-        let dump = ReplicaDump(stream, request, of: client, service, context, compression: compression, isEncrypted: tls != nil) {
+        let mayWriteMuch = tls == nil || hasWrittenMuch
+        let dump = ReplicaDump(stream, request, of: client, service, context, compression: compression, mayWriteMuch: mayWriteMuch) {
             [self] ending in
             switch ending {
             case .closes: close(context)
@@ -96,6 +97,7 @@ extension ReplicaConnection {
 
     /// The connection takes commands again.
     private func endDump() {
+        if dump?.mayWriteMuch == true { hasWrittenMuch = true }
         dump?.stop()
         dump = nil
         parser.nextSequence = 0

@@ -47,6 +47,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
     private var loginDeadline: Scheduled<Void>?
     /// Nil if the connection takes commands.
     var dump: ReplicaDump?
+    /// Whether an earlier dump was allowed large writes. The connection keeps its place among ``ServingBudget/largeTLSBuffers`` until it ends.
+    var hasWrittenMuch = false
 
     private var isDraining = false
     /// Whether the pipeline wants to read, but may not because answers wait to be sent.

@@ -8,7 +8,7 @@ import NodeConsensus
 
 /// A dump on a connection: it sends what the log has, as fast as the reader takes it, and heartbeats when there is nothing.
 ///
-///     let dump = ReplicaDump(stream, request, of: client, service, context, compression: nil, isEncrypted: false) { ending in … }
+///     let dump = ReplicaDump(stream, request, of: client, service, context, compression: nil, mayWriteMuch: true) { ending in … }
 ///     dump.start()
 ///     // Whenever the socket has room:
 ///     dump.pump()
@@ -51,7 +51,7 @@ final class ReplicaDump {
     /// Whether this is one of the dumps that ``LargeBuffers`` counts.
     private var hasLargeBuffers = false
     /// Whether the connection takes large writes. With TLS, this needs one of ``ServingBudget/largeTLSBuffers``.
-    private var mayWriteMuch: Bool
+    private(set) var mayWriteMuch: Bool
     /// The error with which the dump ends after the current event.
     private var farewell: DumpFailure?
     private var sentBytes: UInt64 = 0
@@ -63,7 +63,7 @@ final class ReplicaDump {
     /// - Parameter onEnd: called when the dump is over. It may be called again after ``Ending/closes``.
     init(
         _ stream: ReplicaStream, _ request: ReplicaRequest, of client: ConnectedClient, _ service: MySQLService,
-        _ context: ChannelHandlerContext, compression: CompressionHandler?, isEncrypted: Bool, onEnd: @escaping (Ending) -> Void
+        _ context: ChannelHandlerContext, compression: CompressionHandler?, mayWriteMuch: Bool, onEnd: @escaping (Ending) -> Void
     ) {
         self.stream = stream
         self.request = request
@@ -72,7 +72,7 @@ final class ReplicaDump {
         self.context = context
         self.compression = compression
         self.onEnd = onEnd
-        mayWriteMuch = !isEncrypted
+        self.mayWriteMuch = mayWriteMuch
     }
 
     func start() {

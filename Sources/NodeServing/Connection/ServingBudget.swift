@@ -39,7 +39,8 @@ package struct ServingBudget: Sendable {
 /// Counts the dumps that use large buffers, with which they send faster.
 ///
 /// No dump waits for them. Without them it sends small buffers, and keeps nothing that it has read ahead. So readers that stall cannot stop
-/// another one, and each of them holds at most one small buffer.
+/// another one, and each of them holds at most one small buffer. The exception is a reader inside a ``PayloadExpansion``: it also
+/// holds a decompressor, and up to three copies of a whole event. No budget counts these.
 package final class LargeBuffers: Sendable {
     package static let maxDumps = 64
     /// A dump gets large buffers only after it has sent so many bytes. The sockets of a reader that never reads take less.

@@ -8,18 +8,22 @@ struct DefinitionSession {
     /// Shorter than ``Definitions/answerTimeout``. A statement that waits for a lock would otherwise stay at the server after the node has
     /// given up, and each new attempt would take another connection.
     private static let lockWaitSeconds = 8
+    /// For each step of the login. It does not depend on the time that a question has left, because a failed login begins a pause for all.
+    private static let loginMilliseconds: UInt64 = 10_000
 
     let source: DefinitionSource
+    /// When the login began.
+    let start = MonotonicTime.now
     private let connection: MySQLConnection
     private let grants: Grants
 
     /// Logs in.
     ///
     /// - Throws: ``ClientError``, with the code `unsupported` if another server answers at the address.
-    init(to source: DefinitionSource, until deadline: MonotonicTime) throws(ClientError) {
+    init(to source: DefinitionSource) throws(ClientError) {
         var options = MySQLConnection.Options()
-        options.connectTimeoutMilliseconds = deadline.millisecondsLeft
-        options.answerTimeoutMilliseconds = deadline.millisecondsLeft
+        options.connectTimeoutMilliseconds = Self.loginMilliseconds
+        options.answerTimeoutMilliseconds = Self.loginMilliseconds
         options.maxResultBytes = Self.maxAnswerBytes
         options.programName = "kingbus-node"
         self.source = source

@@ -16,8 +16,11 @@ package struct DefinitionSource: Equatable, Sendable {
     private let sealedPassword: [UInt8]
     let password: SecretBytes
 
-    /// - Parameter isRead: whether the leader reads from the upstream now. If that changes, the source is another one, and is tried at once.
-    package init(_ settings: ClusterSettings, isRead: Bool, _ sealer: Sealer) throws(Absence) {
+    /// - Parameters:
+    ///   - isRead: whether the leader reads from the upstream now. If that changes, the source is another one, and is tried at once.
+    ///   - isCutOff: whether this node has had no leader for a long time. The others may have replaced the primary since.
+    package init(_ settings: ClusterSettings, isRead: Bool, isCutOff: Bool, _ sealer: Sealer) throws(Absence) {
+        guard !isCutOff else { throw Absence(reason: "this node has no leader, so it does not know the present upstream") }
         let upstream = settings.upstream
         guard !upstream.urls.isEmpty, let url = try? MySQLURL(parsing: upstream.urls[upstream.candidate ?? 0]),
             let serverUUID = upstream.facts["server_uuid"]

@@ -171,6 +171,13 @@ struct AttachCommand: CtlCommand {
                 return
             } catch {
                 guard case .refused(.accessDenied) = error.code else { continue }
+                // The server may have a certificate, but this command has none.
+                if error.reason.contains(ServerHandshake.missingCertificateReason) {
+                    LogLevel.warning.logLine(
+                        "the password of '\(replicaUser)' is not checked first, because \(node) requires a client certificate;"
+                            + " the server needs SOURCE_SSL_CERT and SOURCE_SSL_KEY", tool: "kingbus-ctl", threshold: connection.logLevel)
+                    return
+                }
                 throw ClusterError(
                     .notPermitted, "\(node): the node refuses the login of '\(replicaUser)'",
                     hint: "give the cluster's user with --replica-user, and its password with --replica-password-file")

@@ -144,6 +144,12 @@ struct ClusterObserver: Sendable {
         alerts += budgets.reached.alerts()
         alerts += certificates.value.compactMap { $0.alert(at: Int64(UnixTime.now.seconds)) }
         if let alert = reloadAlert.value { alerts.append(alert) }
+        if let reason = mysql.definitions.recentFailure {
+            alerts.append(
+                AlertAnswer(
+                    code: .definitionsUnavailable, message: "the upstream cannot be asked for the definitions of tables: \(reason)",
+                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask get error 1053."))
+        }
         alerts += repair.status.damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter) }
         guard isLeader else { return alerts }
         if upstream.status.fullDisks.contains(.others) {

@@ -171,9 +171,11 @@ final class Node: AdminBackend, Sendable {
     /// The settings for new connections to the MySQL port.
     private static func makeHandshake(_ configuration: NodeConfiguration) throws -> ServerHandshake.Configuration {
         do {
-            return try ServerHandshake.Configuration(
+            var handshake = try ServerHandshake.Configuration(
                 serverVersion: LogState.syntheticServerVersion, offersTLS: true, requiresTLS: configuration.mysqlRequiresTLS,
                 requiresCertificate: configuration.mysqlAuthority != nil)
+            handshake.offersSeveralStatements = true
+            return handshake
         } catch { throw NodeError("no keys can be made: \(error)") }
     }
 
@@ -254,7 +256,8 @@ final class Node: AdminBackend, Sendable {
                 error: status.reason ?? "", secondsBehind: status.lagSeconds.flatMap { $0 >= 0 && $0 < 1e15 ? UInt64($0) : nil })
         }
         mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
-            try DefinitionSource(committed.snapshot.state.settings, isRead: clusterView().upstream.state == .running, sealer)
+            try DefinitionSource(
+                committed.snapshot.state.settings, isRead: clusterView().upstream.state == .running, isCutOff: mysql.isCutOff, sealer)
         }
         let firstSettings = committed.snapshot.state.settings
         consensus.loop.execute { [configuration, handlers] in

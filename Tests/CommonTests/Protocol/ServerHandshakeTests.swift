@@ -33,6 +33,17 @@ import Testing
         #expect(server.state == .awaitingResponse)
     }
 
+    @Test("several statements in a query are offered only on request", arguments: [false, true])
+    func severalStatements(isRequested: Bool) throws {
+        var configuration = Fixture.serverConfiguration()
+        if isRequested { configuration.offersSeveralStatements = true }
+        var server = Fixture.server(configuration)
+        guard case .send(let payload) = server.greet() else { return #expect(Bool(false)) }
+        let greeting = try HandshakeV10(decoding: payload.span.bytes)
+        #expect(greeting.capabilities.contains(.multiStatements) == isRequested)
+        #expect(greeting.capabilities.contains(.multiResults) == isRequested)
+    }
+
     @Test("a client of MySQL 5.5 without plugins is taken at its native scramble, and turned away where another is required")
     func noPlugins() {
         let capabilities: CapabilityFlags = [.protocol41, .secureConnection]

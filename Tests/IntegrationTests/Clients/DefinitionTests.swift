@@ -14,12 +14,12 @@ extension IntegrationTests {
             let scene = try await DefinitionScene(release)
             try await scene.expectRefusalsWithoutGrants()
             try await scene.grant("REFERENCES")
-            let warning = try await scene.control("users", "definitions", "canal", "on")
+            let warning = try await scene.checkGrants()
             #expect(warning.contains("GRANT SELECT ON *.* TO ") && !warning.contains("GRANT REFERENCES"), "\(warning)")
             try await scene.followCanal()
 
             try await scene.grant("SELECT")
-            #expect(try await scene.control("users", "definitions", "canal", "on") == "definitions are on for canal\n")
+            #expect(try await scene.checkGrants() == "definitions are on for canal\n")
             try scene.compareAllDefinitions(except: nil)
             try await scene.followGoMySQL()
             try scene.compareOtherForms()
@@ -68,6 +68,19 @@ private struct DefinitionScene {
 
     func grant(_ privilege: String) async throws {
         try await primary.execute("GRANT \(privilege) ON *.* TO repl@'127.0.0.1', twin@'127.0.0.1'")
+        // After this error, the node uses none of its older sessions.
+        let code = try atNode().ask("show tables from missing").code
+        #expect(code == 1049 || code == 1044)
+    }
+
+    /// What `users definitions` prints once the primary has answered in time.
+    func checkGrants() async throws -> String {
+        var text = ""
+        try await eventually("the privileges to be checked") {
+            text = try await control("users", "definitions", "canal", "on")
+            return !text.contains("cannot be checked")
+        }
+        return text
     }
 
     private func atNode() throws -> RecordingClient {
@@ -268,7 +281,9 @@ private struct DefinitionScene {
         await primary.kill()
         for sql in ["show databases", "show create table shop.gone; do 1"] { #expect(try node.ask(sql).code == 1053) }
         #expect(try await control("users", "definitions", "canal", "on").contains("cannot be checked"))
+        try await follower.waitToReport("the failure") { $0.alerts.contains { $0.code == "definitions_unavailable" } }
         try await primary.start()
         try await eventually("an answer again") { try node.ask("desc shop.orders").rows.count == 4 }
+        try await follower.waitToReport("no failure") { !$0.alerts.contains { $0.code == "definitions_unavailable" } }
     }
 }

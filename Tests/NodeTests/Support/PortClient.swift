@@ -33,9 +33,10 @@ final class PortClient {
         logins: Logins = Logins(accounts: [user: Account(password: PasswordVerifier(password))], allowsAnyone: false),
         tls: NIOSSLContext = tls, requiresCertificate: Bool = false, budget: ServingBudget = ServingBudget()
     ) throws -> MySQLService {
-        let handshake = try ServerHandshake.Configuration(
+        var handshake = try ServerHandshake.Configuration(
             serverVersion: "8.4.0-kingbus", offersTLS: true, requiresTLS: requiresCertificate, requiresCertificate: requiresCertificate,
             requiredPlugin: requiredPlugin, asksForPassword: asksForPassword, keyPair: ServerKeyPair(keyPair))
+        handshake.offersSeveralStatements = true
         return MySQLService(
             handshake: handshake, committed: fixture.committed, catalog: fixture.log.catalog, tls: tls, hostname: "n1", port: 3307,
             logins: logins, budget: budget, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))

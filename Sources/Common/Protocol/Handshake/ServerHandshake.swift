@@ -21,6 +21,8 @@ public struct ServerHandshake: Sendable {
         public var asksForPassword: Bool
         /// The keys for clients that send their password without TLS.
         public var keyPair: ServerKeyPair
+        /// Whether clients may send several statements in one query. The owner of the connection must then answer each.
+        package var offersSeveralStatements = false
 
         /// Checked in place of the verifiers that a user does not have.
         let decoy: PasswordVerifier
@@ -82,6 +84,9 @@ public struct ServerHandshake: Sendable {
     /// The client's description of itself.
     public private(set) var attributes: [HandshakeResponse.Attribute] = []
 
+    /// The end of the error for a client without a certificate. Clients recognise it, also at older nodes, so it must not change.
+    package static let missingCertificateReason = "this server requires a client certificate"
+
     /// The plugin that MariaDB's clients name if they do not know the greeting's. They know mysql_native_password.
     private static let mariaDBDummyPlugin = "dummy_fallback_auth"
 
@@ -123,7 +128,8 @@ public struct ServerHandshake: Sendable {
     private var greetingPlugin: AuthPlugin { configuration.requiredPlugin ?? .cachingSHA2 }
 
     private var offeredCapabilities: CapabilityFlags {
-        let offered = CapabilityFlags.supported.union([.compression, .multiStatements, .multiResults])
+        var offered = CapabilityFlags.supported.union(.compression)
+        if configuration.offersSeveralStatements { offered.formUnion([.multiStatements, .multiResults]) }
         return configuration.offersTLS && !isSecure ? offered.union(.ssl) : offered
     }
 
@@ -185,7 +191,7 @@ public struct ServerHandshake: Sendable {
             return reject(.wrongCompressionLevel, "Invalid zstd compression level for algorithm 'zstd'.")
         }
         if configuration.requiresCertificate, !hasCertificate {
-            return reject(.accessDenied, "Access denied for \(account): this server requires a client certificate")
+            return reject(.accessDenied, "Access denied for \(account): \(Self.missingCertificateReason)")
         }
         verifiers = lookup(user)
         ownVerifierCount = verifiers.count
