@@ -19,7 +19,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     /// How long ``recentFailure`` lasts if nobody asks again.
     private static let failureMilliseconds: UInt64 = 70_000
     /// Pauses after failed logins. A server blocks an address after many unfinished logins, and an account after some wrong passwords.
-    private static let pauseMilliseconds: (first: UInt64, longest: UInt64) = (5000, 60_000)
+    private static let pauseMilliseconds: (first: UInt64, afterRefusal: UInt64, longest: UInt64) = (5000, 60_000, 600_000)
 
     package typealias Source = @Sendable () throws(DefinitionSource.Absence) -> DefinitionSource
 
@@ -194,7 +194,8 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
             guard [.silent, .tls, .refused(.accessDenied)].contains(error.code) else { throw error }
             let previous = monitor.locked { self.pause }
             let last = previous?.source == source ? previous?.milliseconds : nil
-            let next = last.map { min(2 * $0, Self.pauseMilliseconds.longest) } ?? Self.pauseMilliseconds.first
+            let longest = error.code == .refused(.accessDenied) ? Self.pauseMilliseconds.afterRefusal : Self.pauseMilliseconds.longest
+            let next = last.map { min(2 * $0, longest) } ?? Self.pauseMilliseconds.first
             var failure: ClientError = error
             failure.reason += "; after this failed login, the node pauses for \(next / 1000) s"
             let reason = "\(failure.endpoint): \(failure.reason)"
