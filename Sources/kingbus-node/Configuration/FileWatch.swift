@@ -1,3 +1,5 @@
+import ToolArguments
+
 /// Notices that files were changed or replaced, also behind symbolic links. Call ``isDue(_:)`` once a second.
 ///
 /// It compares the states of the files. Events of the kernel would not show that a link in the middle of a path leads elsewhere now, which

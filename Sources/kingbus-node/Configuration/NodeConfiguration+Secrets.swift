@@ -1,6 +1,7 @@
 import Common
 import Glibc
 import NodeBase
+import ToolArguments
 
 /// The files with secrets that the options name.
 extension NodeConfiguration {

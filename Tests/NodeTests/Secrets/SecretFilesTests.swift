@@ -4,6 +4,7 @@ import Foundation
 import Glibc
 import NodeBase
 import Testing
+import ToolArguments
 
 @testable import kingbus_node
 
