@@ -17,7 +17,7 @@ extension NodeConfiguration {
         try checkFiles()
         let now = Int64(UnixTime.now.seconds)
         let ends = ((try? certificates()) ?? []).compactMap { $0.alert(at: now)?.message }
-        let warnings = warnings(at: now) + modes + ends
+        let warnings = warnings(at: now) + accessWarnings + modes + ends
         for warning in warnings { LineLogHandler.report(warning, at: .warning) }
         let count = "\(warnings.count) warning\(warnings.count == 1 ? "" : "s")"
         print(warnings.isEmpty ? "the configuration can be used" : "the node can start, but the configuration has \(count)")

@@ -24,16 +24,15 @@ extension NodeConfiguration {
     }
 
     private var directoryWarnings: [String] {
-        var warnings: [String] = []
-        if dataDirectory.hasPrefix("~") {
-            warnings.append("--data-dir \(dataDirectory) is in the current folder: ~ does not mean the home folder; write the whole path")
-        }
-        // The check may run as another user than the node.
+        guard dataDirectory.hasPrefix("~") else { return [] }
+        return ["--data-dir \(dataDirectory) is in the current folder: ~ does not mean the home folder; write the whole path"]
+    }
+
+    /// Only for `--check-config`, which may run as another user than the node. A start fails with its own message.
+    var accessWarnings: [String] {
         let folder = access(dataDirectory, F_OK) == 0 ? dataDirectory : dataDirectoryParent
-        if access(folder, W_OK | X_OK) != 0, errno != ENOENT {
-            warnings.append("--data-dir: this user cannot write in \(folder); the node must run as a user who can")
-        }
-        return warnings
+        guard access(folder, W_OK | X_OK) != 0, errno != ENOENT else { return [] }
+        return ["--data-dir: this user cannot write in \(folder); the node must run as a user who can"]
     }
 
     private var tokenWarnings: [String] {

@@ -50,7 +50,10 @@ func spawn(
     posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
 
     let words = ([executable] + arguments).map { strdup($0) } + [nil]
-    let settings = merged(environment).map { strdup("\($0.key)=\($0.value)") } + [nil]
+    // A node would warn about the variables that control the tests.
+    let inherited = merged([:]).keys.filter { executable.hasSuffix("/kingbus-node") && $0.hasPrefix("KINGBUS_") }
+    let changes = environment.merging(inherited.map { ($0, String?.none) }) { given, _ in given }
+    let settings = merged(changes).map { strdup("\($0.key)=\($0.value)") } + [nil]
     defer { (words + settings).forEach { free($0) } }
     var pid: pid_t = 0
     let code = posix_spawn(&pid, executable, &actions, &attributes, words, settings)
