@@ -18,11 +18,12 @@ extension SchemaStore {
 
     /// Reads all changes of the tables before the first table is looked up: see ``DefinitionWalk``.
     package func follow(
-        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, meter: ProgressMeter?, logLine: @escaping (String) -> Void
+        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, laterFiles: DefinitionWalk.LaterFiles? = nil,
+        meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
         let first = emptyLog.beginning(with: former.map { Array($0.tables.values) } ?? [])
-        let (log, gap) = DefinitionWalk.read(sources, into: first, maxLaterBytes: maxLaterBytes, meter: meter)
-        if let gap { logLine("\(gap): if tables were altered in it, --schema may name the wrong columns") }
+        let (log, gap) = DefinitionWalk.read(sources, into: first, maxLaterBytes: maxLaterBytes, laterFiles: laterFiles, meter: meter)
+        if let gap { logLine("\(gap): if tables were altered in it, values may get the wrong columns; put it beside the input") }
         monitor.locked { self.log = log }
     }
 

@@ -171,6 +171,9 @@ struct Flashback: ParsableCommand {
         guard oldSchema == nil || schema != nil || target.url != nil else {
             throw ValidationError("--old-schema is compared with the tables of today; add --schema")
         }
+        guard oldSchema == nil || oldSchema != schema ?? target.url else {
+            throw ValidationError("--old-schema names the tables of today; name a dump or a server from before the tables were altered")
+        }
         guard !stopOnMissingRow || output == .sql && target.url == nil else {
             throw ValidationError("--stop-on-missing-row is only for sql output; --apply always stops there")
         }
@@ -230,6 +233,7 @@ struct Flashback: ParsableCommand {
                     logLine(.warning, $0)
                 }
             }
+            undo.server = server
             if let server, target.apply != nil { undo.runs = try RunProgress.all(on: server) }
             undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
                 LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)

@@ -44,6 +44,8 @@ struct Undo {
     var startPosition: UInt64 = 0
     /// Only transactions that begin before this byte of the last file are undone; nil for the end of the file.
     var stopPosition: UInt64?
+    /// The server of `--apply` or `--verify`, which may have the files after the last input.
+    var server: Target?
     /// With `--apply`: the runs that the target knows.
     var runs: [String: RunProgress.State] = [:]
     /// Whether to show the progress of reading and writing on the user's terminal, if there is one.
@@ -172,7 +174,18 @@ struct Undo {
         defer { meter?.end() }
         files.meter = meter
         schema.hints = hints
-        schema.follow(try files.definitionSources(of: inputs), meter: meter, logLine: logLine)
+        var copies: SeekableInputs?
+        let laterFiles: DefinitionWalk.LaterFiles = { name, previousBytes in
+            guard let server, let url = server.binlog(from: name, afterFileOf: previousBytes) else { return [] }
+            var options = InputOptions(tool: "flashback")
+            options.credentials = server.credentials
+            options.readsAll = true
+            copies = SeekableInputs(options, temporaryFolder: temporaryFolder)
+            // The user may lack the privilege. The file is then reported as missing.
+            return (try? copies?.definitionSources(of: [url])) ?? []
+        }
+        schema.follow(try files.definitionSources(of: inputs), laterFiles: laterFiles, meter: meter, logLine: logLine)
+        withExtendedLifetime(copies) {}
     }
 
     /// Checks that the names in `--where` and `--rewrite-db` are in the inputs, and that no table is undone which the user meant to leave out.

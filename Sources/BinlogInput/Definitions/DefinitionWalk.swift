@@ -20,12 +20,18 @@ package struct DefinitionWalk {
         package init(_ path: String) { self = InputKind(of: path) == .directory ? .directory(path) : .file(path) }
     }
 
+    /// Gets the name of a file that is missing at the end of the log, and the size in bytes of the file before it. Returns copies of the
+    /// missing file and of all later ones; empty if it has none.
+    package typealias LaterFiles = (_ name: String, _ previousBytes: UInt64) -> [Source]
+
     private var log: DefinitionLog
     private let meter: ProgressMeter?
     /// The normal names of the files that were read.
     private var done: Set<String> = []
     /// The name of the next file, from the ROTATE event at the end of the last file; nil if there is no such event.
     private var nextFile: String?
+    /// The byte at which that event ends.
+    private var rotateEnd: UInt64 = 0
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
     /// The first reason why some statements are not known.
@@ -42,7 +48,7 @@ package struct DefinitionWalk {
     ///   - maxLaterBytes: The maximum number of bytes to read from the files after the last source. Only whole files are read.
     /// - Returns: The log, and a reason if files of the log are missing, damaged or not read.
     package static func read(
-        _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, meter: ProgressMeter?
+        _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, laterFiles: LaterFiles? = nil, meter: ProgressMeter?
     ) -> (log: DefinitionLog, gap: String?) {
         var walk = DefinitionWalk(log: log, maxLaterBytes: maxLaterBytes, meter: meter)
         for source in sources {
@@ -53,6 +59,9 @@ package struct DefinitionWalk {
             }
         }
         if case .file(let path)? = sources.last { walk.readFollowing(path, among: sources) }
+        if let missing = walk.nextFile, let laterFiles {
+            for case .copy(let path, let copy) in laterFiles(missing, walk.rotateEnd) { walk.readFile(path, reading: copy, isInput: false) }
+        }
         return walk.end()
     }
 
@@ -198,6 +207,7 @@ package struct DefinitionWalk {
         case .transactionPayload where log.history.awaitsRows: try takePayload(&walk)
         case .rotate where !header.flags.contains(.artificial) && walk.entry == nil:
             nextFile = try RotateEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).fileName.string
+            rotateEnd = walk.reader.offset + UInt64(header.eventLength)
         default: break
         }
         return true

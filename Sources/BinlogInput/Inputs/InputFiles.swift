@@ -9,6 +9,8 @@ package struct InputOptions {
     package let tool: String
     /// The value of `--password-file`.
     package var passwordFile: String?
+    /// The login for a server, if it is known already. A password that was typed cannot be read again.
+    package var credentials: Credentials?
     /// The selected transactions. Others may be left out if this saves reading.
     package var selection = TransactionFilter()
     /// Whether all transactions are read, also those that are not selected.
@@ -158,7 +160,12 @@ package final class InputFiles {
     // MARK: - A server
 
     private static func open(_ url: MySQLURL, _ options: InputOptions) throws(ClientError) -> ServerBinlog {
-        let credentials = try Credentials(for: url, passwordFile: options.passwordFile)
+        let credentials: Credentials
+        if let known = options.credentials {
+            credentials = known
+        } else {
+            credentials = try Credentials(for: url, passwordFile: options.passwordFile)
+        }
         if let warning = credentials.warning { options.logLine(warning) }
         let selection = options.readsAll ? TransactionFilter() : options.selection
         let wanted = ServerBinlog.Wanted(file: url.path, included: selection.included, excluded: selection.excluded)

@@ -6,6 +6,7 @@ import ToolArguments
 /// The server on which changes are undone, or rows are compared.
 final class Target {
     let connection: MySQLConnection
+    let credentials: Credentials
     /// For messages. It has no password.
     let name: String
     /// The database for the progress of ``RunProgress``.
@@ -45,6 +46,7 @@ final class Target {
             let url: MySQLURL
             do { url = try MySQLURL(parsing: text) } catch { throw ClientError(.unsupported, at: "the target", error.reason) }
             let credentials = try Credentials(for: url, passwordFile: passwordFile)
+            self.credentials = credentials
             if let warning = credentials.warning { logLine(warning) }
             var options = MySQLConnection.Options()
             options.programName = "flashback"

@@ -182,6 +182,15 @@ private struct LaterBench {
         let alone = folder.file("copy.000001")
         try FileManager.default.copyItem(atPath: file, toPath: alone)
         #expect(try await flashback(["--check", "--output", "binlog", "--type", "delete", alone]).contains("the wrong columns"))
+
+        // The server has the later files of a copy.
+        file = try await log(given: "DO 0", "\(creation); DELETE FROM t WHERE k = 1")
+        try await run(alteration)
+        let copy = folder.file("moved.000001")
+        try FileManager.default.copyItem(atPath: file, toPath: copy)
+        try await flashback(["--apply", server.url, "--type", "delete", "--old-schema", server.url, copy], 64)
+        try await flashback(["--apply", server.url, "--type", "delete", copy])
+        try await expectRestored()
     }
 
     func refusesMisspeltTables() async throws {
