@@ -135,7 +135,7 @@ extension AlertAnswer {
         self.init(
             code: .memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
             hint:
-                "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join. With --rejoin, just restart it."
+                "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join. With --rejoin, restart it twice."
         )
     }
 }

@@ -16,7 +16,7 @@ extension NodeConfiguration {
     ///
     /// - Parameter now: seconds since 1970.
     func warnings(at now: Int64) -> [String] {
-        optionWarnings + directoryWarnings + tokenWarnings + sizeWarnings + certificateWarnings(at: now)
+        optionWarnings + directoryWarnings + tokenWarnings + sizeWarnings + missingFileWarnings + certificateWarnings(at: now)
     }
 
     func logWarnings(_ logger: Logger) {
@@ -63,13 +63,27 @@ extension NodeConfiguration {
         return warnings
     }
 
+    /// Why other nodes would refuse this node's certificate; nil if they would not.
+    var peerDistrust: String? {
+        guard let peerTLS, let reason = CertificateChain(file: peerTLS.certificate)?.reasonNotToTrust(asPeerOf: peerTLS.authority) else {
+            return nil
+        }
+        return "nodes with the --peer-tls-ca \(peerTLS.authority) refuse the --peer-tls-cert \(peerTLS.certificate): \(reason); "
+            + "use a certificate of this CA that is for servers and for clients"
+    }
+
+    /// These files are read only later, when the node joins a cluster or connects to the upstream.
+    private var missingFileWarnings: [String] {
+        let urls = upstreamURLs.compactMap { try? MySQLURL(parsing: $0) }
+        let paths = ([adminAuthority] + urls.flatMap { [$0.sslCA, $0.sslCertificate, $0.sslKey] }).compactMap { $0 }
+        return Set(paths).sorted().filter { access($0, F_OK) != 0 && errno == ENOENT }.map {
+            "the options name \($0), which does not exist"
+        }
+    }
+
     private func certificateWarnings(at now: Int64) -> [String] {
         var warnings = ((try? certificates()) ?? []).compactMap { $0.earliness(at: now) }
-        if let peerTLS, let reason = CertificateChain(file: peerTLS.certificate)?.reasonNotToTrust(asPeerOf: peerTLS.authority) {
-            warnings.append(
-                "nodes with the --peer-tls-ca \(peerTLS.authority) refuse the --peer-tls-cert \(peerTLS.certificate): \(reason); "
-                    + "use a certificate of this CA that is for servers and for clients")
-        }
+        if let peerDistrust { warnings.append(peerDistrust) }
         guard let adminTLS, let chain = CertificateChain(file: adminTLS.certificate) else { return warnings }
         let hosts = adminAdvertise.isLoopback ? [adminAdvertise.host, "localhost", "127.0.0.1"] : [adminAdvertise.host]
         if adminAdvertise.isWildcard {

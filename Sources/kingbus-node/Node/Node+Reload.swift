@@ -42,6 +42,8 @@ extension Node {
                 guard loaded.files.isDue(states) else { return }
                 do {
                     var next = loaded.configuration
+                    // Open connections would hide the mistake until the next restart of any node.
+                    if let distrust = next.peerDistrust { throw NodeError(distrust) }
                     try next.rereadTokens()
                     loaded = try load(next, states, admin)
                     logger.notice("a certificate, a token or the secret file has changed, and is in use now")

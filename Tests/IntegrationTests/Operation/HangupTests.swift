@@ -69,6 +69,11 @@ extension IntegrationTests {
                 let text = try await status(token).text
                 return text.contains("alerts") && !text.contains("reload_failed")
             }
+
+            try await CertificateFolder().replace("n1", in: certificates)
+            try await eventually("the alert about another authority") {
+                try await status(token).text.contains("refuse the --peer-tls-cert")
+            }
             #expect(try await node.stop() == .code(0))
         }
 
