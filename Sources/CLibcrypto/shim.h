@@ -10,3 +10,15 @@
 #include <openssl/rsa.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
+
+// SHA-256 of a few bytes. Since OpenSSL 3, SHA256() looks up the algorithm by its name and allocates memory, which takes several times as long as
+// the hash of an entry's header.
+static inline void kingbus_sha256(const void *bytes, size_t length, unsigned char digest[SHA256_DIGEST_LENGTH]) {
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wdeprecated-declarations"
+    SHA256_CTX context;
+    SHA256_Init(&context);
+    SHA256_Update(&context, bytes, length);
+    SHA256_Final(digest, &context);
+#pragma clang diagnostic pop
+}

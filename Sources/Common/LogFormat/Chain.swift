@@ -21,7 +21,7 @@ extension Chain {
     /// The first 16 bytes of SHA-256 over `bytes`.
     public init(digesting bytes: RawSpan) {
         self = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 32) { digest in
-            bytes.withUnsafeBytes { _ = SHA256($0.baseAddress?.assumingMemoryBound(to: UInt8.self), $0.count, digest.baseAddress) }
+            bytes.withUnsafeBytes { kingbus_sha256($0.baseAddress, $0.count, digest.baseAddress) }
             let halves = UnsafeRawBufferPointer(digest)
             return Chain(
                 low: UInt64(littleEndian: halves.loadUnaligned(fromByteOffset: 0, as: UInt64.self)),
