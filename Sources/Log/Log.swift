@@ -138,8 +138,8 @@ public final class Log: Sendable {
     /// How long syncs of the log have taken.
     public var syncTimes: DurationCounts { stall.syncs }
 
-    public func freeBytes() throws(LogError) -> UInt64 { try fileSystem.capacity(of: directory).freeBytes }
-    public func totalBytes() throws(LogError) -> UInt64 { try fileSystem.capacity(of: directory).totalBytes }
+    /// The size of the log's disk, and what is free there.
+    package func capacity() throws(LogError) -> DiskCapacity { try fileSystem.capacity(of: directory) }
 
     /// Runs `body` between two writes.
     func withWriter<Result: Sendable>(_ body: (LogWriter) throws(LogError) -> Result) throws(LogError) -> Result {

@@ -106,8 +106,8 @@ final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the variables;
             onStall("the disk of \(log.directory) has not finished a write for \(stalled / 1_000_000_000) s")
         }
         note(stalled: stalled)
-        guard let free = try? log.freeBytes(), let total = try? log.totalBytes() else { return }
-        let kept = minimum.bytes(of: total)
+        guard let capacity = try? log.capacity() else { return }
+        let (free, kept) = (capacity.freeBytes, minimum.bytes(of: capacity.totalBytes))
         let space = Space(freeBytes: free, minimumBytes: kept + min(needed(), .max - kept))
         let wasLow = shared.withLock { shared in
             let wasLow = shared.isLow
