@@ -49,6 +49,8 @@ extension Consensus {
     package func connectionClosed(with member: MemberID) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
+        // A message that `pump` sends can end a connection, before `pump` has carried out the rest of the output.
+        guard !isPumping else { return loop.execute { self.connectionClosed(with: member) } }
         raft.connectionClosed(with: member)
         pump()
     }
@@ -155,23 +157,5 @@ extension Consensus {
         precondition(state.index == index, "the log's end cannot be rebuilt")
         factory = EntryFactory(state: state)
         for completion in tail.truncate(after: index) { completion(.unknown) }
-    }
-
-    // MARK: - Sent entries
-
-    func send(_ messages: [Message]) {
-        guard let onMessages else { return }
-        onMessages(
-            messages.map { message in
-                guard case .append(let append) = message.body else { return OutgoingMessage(message: message, entries: []) }
-                var entries: [LogEntry?] = []
-                entries.reserveCapacity(append.entries.count)
-                for index in append.entries.indices {
-                    let entry = tail[append.previous.index + 1 + UInt64(index)]
-                    precondition(entry == nil || entry?.header.term == append.entries[index].term, "the tail and the core disagree")
-                    entries.append(entry)
-                }
-                return OutgoingMessage(message: message, entries: entries)
-            })
     }
 }

@@ -34,8 +34,15 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var factory: EntryFactory
     var tail: UnappliedTail
     var appliedIndex: UInt64
-    /// Ids of the writes that the log has not completed, oldest first.
-    private(set) var writesInFlight: CircularBuffer<UInt64> = []
+    /// Ids of the writes that `Raft` does not know to be durable, oldest first.
+    private var writesInFlight: CircularBuffer<UInt64> = []
+    private let completedWrites = CompletedWrites()
+    var pacer = MessagePacer()
+    /// Whether the end of the pacer's pause is scheduled.
+    var isPausing = false
+    /// The tick before which no message is kept back. A client that has changed a setting may ask any member for it next.
+    var unpacedUntil: UInt64 = 0
+    var membersWithReaders: [MemberID] = []
     private let role: Mutex<Role>
     private var ticker: RepeatedTask?
     /// Ticks since the start. The deadlines of reads and transfers count in them.
@@ -48,7 +55,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// Whether all further batches of the current upstream connection are rejected. Otherwise, the log could get a gap, or events of a former
     /// upstream.
     package internal(set) var isIngestBroken = false
-    private var isPumping = false
+    private(set) var isPumping = false
     /// Whether this node has stopped. It then writes nothing more to the log.
     private(set) var isStopped = false
 
@@ -100,12 +107,15 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// The state after the last entry of the log, committed or not. Read it on the loop.
     package var latestState: LogState { factory.state }
 
+    /// The number of writes that the log has not completed. Read it on the loop.
+    var openWriteCount: Int { writesInFlight.count - completedWrites.count }
+
     // MARK: - Life
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
     package func start(tick interval: TimeAmount) {
         loop.preconditionInEventLoop()
-        ticker = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [weak self] _ in self?.tick() }
+        ticker = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [self] _ in tick() }
         publishMembership()
         // A crash may have prevented the removal of purged files.
         purgeSegments()
@@ -149,13 +159,20 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         guard !isPumping, !isStopped else { return }
         isPumping = true
         defer { isPumping = false }
+        takeCompletedWrites()
         while true {
             let output = raft.takeOutput()
-            if output.isEmpty { break }
-            if let write = output.write { submit(write) }
+            if output.isEmpty {
+                guard completedWrites.setAwaited(raft.awaitsWrites) else { break }
+                takeCompletedWrites()
+                continue
+            }
+            let write = output.write.map(prepare)
             // Do this before the steps below. They could change the conditions that `Raft` has just checked.
             if output.nextConfiguration != nil { leaveJoint() }
+            // Messages go first, because an entry's way to another member's disk is longer than to this one's.
             if !output.messages.isEmpty { send(output.messages) }
+            if let write { log.submit(write) }
             if let status = output.status { report(status) }
             if output.configuration != nil { publishMembership() }
             for read in output.reads { finish(read) }
@@ -169,7 +186,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         finishTransfers()
     }
 
-    private func submit(_ write: Write) {
+    private func prepare(_ write: Write) -> LogWrite {
         var stored = LogWrite()
         if let hardState = write.hardState {
             stored.hardState = StoredHardState(term: hardState.term, vote: hardState.vote?.rawValue ?? 0, durable: 0, commit: 0)
@@ -188,22 +205,25 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
             stored.entries.reserveCapacity(Int(last - write.firstIndex + 1))
             for index in write.firstIndex...last {
                 guard let entry = tail[index] else { preconditionFailure("entry \(index) is to be written and not in memory") }
+                if entry.header.kind != .events { unpacedUntil = ticks + 2 }
                 stored.entries.append(entry)
             }
         }
         writesInFlight.append(write.id)
-        log.submit(stored)
+        return stored
     }
 
     /// Called on the log's thread when the oldest `count` writes are durable.
     package func persisted(count: Int) {
-        loop.execute { [self] in
-            guard count > 0 else { return }
-            let last = writesInFlight[offset: count - 1]
-            writesInFlight.removeFirst(count)
-            raft.persisted(through: last)
-            pump()
-        }
+        if completedWrites.add(count) { loop.execute { [self] in pump() } }
+    }
+
+    private func takeCompletedWrites() {
+        let count = completedWrites.take()
+        guard count > 0 else { return }
+        let last = writesInFlight[offset: count - 1]
+        writesInFlight.removeFirst(count)
+        raft.persisted(through: last)
     }
 
     private func report(_ status: Status) {
@@ -226,12 +246,13 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
 
     /// Updates what this leader knows about the other members' logs, for its status.
     private func reportMatches() {
-        let matches = raft.role == .leader ? raft.peers.map { (member: $0.id, index: $0.matchIndex) } : []
-        // The entry with the leader's name may arrive after the leader's first message.
-        let leaderName = raft.leader.flatMap(name(of:))
-        role.withLock {
-            $0.matches = Dictionary(uniqueKeysWithValues: matches.map { ($0.member, $0.index) })
-            $0.leaderName = leaderName
+        let peers = raft.peers
+        role.withLock { role in
+            if role.matches.count != peers.count || peers.contains(where: { role.matches[$0.id] != $0.matchIndex }) {
+                role.matches = Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.matchIndex) })
+            }
+            // The entry with the leader's name may arrive after the leader's first message.
+            if role.leaderName == nil { role.leaderName = raft.leader.flatMap(name(of:)) }
         }
     }
 

@@ -47,9 +47,8 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         lastRead = context.eventLoop.now
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(deadline: handshakeDeadline) { [weak self] in
-            guard let self, !self.isAnswered else { return }
-            self.end()
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(deadline: handshakeDeadline) { [self] in
+            if !isAnswered { end() }
         }
     }
 
@@ -202,9 +201,9 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     // MARK: - The end
 
     private func watchSilence() {
-        silenceCheck = context?.eventLoop.scheduleRepeatedTask(initialDelay: .seconds(5), delay: .seconds(5)) { [weak self] _ in
-            guard let self, let now = self.context?.eventLoop.now, now - self.lastRead > self.owner.silence else { return }
-            self.fail("it has sent nothing for too long")
+        silenceCheck = context?.eventLoop.scheduleRepeatedTask(initialDelay: .seconds(5), delay: .seconds(5)) { [self] _ in
+            guard let now = context?.eventLoop.now, now - lastRead > owner.silence else { return }
+            fail("it has sent nothing for too long")
         }
     }
 

@@ -63,9 +63,8 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
     private func greet(_ context: ChannelHandlerContext) {
         guard !isGreeted else { return }
         isGreeted = true
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.handshakeTimeout) { [weak self] in
-            guard let self, !self.isAccepted else { return }
-            self.end(PeerError(.timeout, "\(self.address) does not answer"))
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.handshakeTimeout) { [self] in
+            if !isAccepted { end(PeerError(.timeout, "\(address) does not answer")) }
         }
         var body: [UInt8] = []
         hello.encode(into: &body)
@@ -172,9 +171,9 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
     private func scheduleTurn(_ context: ChannelHandlerContext, in time: TimeAmount) {
         guard !isTurnScheduled else { return }
         isTurnScheduled = true
-        context.eventLoop.assumeIsolated().scheduleTask(in: time) { [weak self] in
-            self?.isTurnScheduled = false
-            self?.pump()
+        context.eventLoop.assumeIsolated().scheduleTask(in: time) { [self] in
+            isTurnScheduled = false
+            pump()
         }
     }
 
@@ -187,9 +186,9 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
             return promise.fail(PeerError(.overload, "too many bytes wait to be sent to \(address)"))
         }
         nextRequest += 1
-        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
-            guard let self else { return }
-            self.requests.removeValue(forKey: id)?.promise.fail(PeerError(.timeout, "\(self.address) does not answer in time"))
+        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in
+            guard let request = requests.removeValue(forKey: id) else { return }
+            request.promise.fail(PeerError(.timeout, "\(address) does not answer in time"))
         }
         requests[id] = (promise, deadline)
         pump()

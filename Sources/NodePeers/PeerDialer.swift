@@ -95,8 +95,9 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
         let expected = PeerIdentity(name: member.name, incarnation: member.incarnation)
         let peer = OutboundPeer(hello: PeerHello(owner.local, expected: expected), address: target, catalog: owner.catalog)
         connection = peer
-        peer.onAnswer = { [weak self, weak peer] answer in
-            guard let self, let peer else { return }
+        // After one weak reference, counting all references to an object is slower for good.
+        peer.onAnswer = { [weak self, asked = ObjectIdentifier(peer)] answer in
+            guard let self, let peer = self.connection, ObjectIdentifier(peer) == asked else { return }
             self.answered(answer, peer)
         }
         peer.onEnd = { [weak self] reason in self?.ended(reason) }
@@ -114,7 +115,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     }
 
     private func answered(_ answer: PeerAnswer, _ peer: OutboundPeer) {
-        guard !isStopped, peer === connection, !isUp else { return }
+        guard !isStopped, !isUp else { return }
         // At the address that the member has given, there may be another node.
         if let refusal = answer.refusal, target != address, refusal.code == .otherMember || refusal.code == .otherCluster {
             return peer.end(refusal)

@@ -17,6 +17,7 @@ import Raft
 /// | 9 stale term, 10 timeout now | |
 /// | 11 read index | read id |
 /// | 12 read index response | read id, index |
+/// | 13 offer, from feature level 5 on | index |
 enum PeerMessageCodec {
     /// - Parameter message: must not be an append with entries; for these, see ``encodeAppend(_:_:)``.
     static func encode(_ message: Message) -> [UInt8] {
@@ -62,6 +63,9 @@ enum PeerMessageCodec {
             bytes.append(12)
             bytes.append(littleEndian: id.rawValue)
             bytes.append(littleEndian: index)
+        case .offer(let index):
+            bytes.append(13)
+            bytes.append(littleEndian: index)
         }
         return bytes
     }
@@ -99,6 +103,7 @@ enum PeerMessageCodec {
         case 12:
             let id = ReadID(rawValue: try reader.uint64())
             body = .readIndexResponse(id, index: try reader.uint64())
+        case 13: body = .offer(index: try reader.uint64())
         default: throw CodecError(.invalid, at: tagOffset, "message tag \(tag) is unknown")
         }
         guard reader.isAtEnd else { throw CodecError(.invalid, at: reader.offset, "a message has \(reader.remaining) bytes too many") }

@@ -152,7 +152,9 @@ struct PeerOutbox: ~Copyable {
     private var roomWanted: Int {
         if current == nil, appends.isEmpty { return min(Self.bufferBytes, controlBytes + 2 * Self.messageBytes) }
         if let payload = current?.payload { return min(Self.bufferBytes, Int(payload.header.payloadLength - payload.offset) + 1024) }
-        return Self.bufferBytes / 4
+        guard case .append(let append) = appends.first?.message.body else { return Self.bufferBytes / 4 }
+        return min(
+            Self.bufferBytes / 4, append.entries.reduce(controlBytes + 2 * Self.messageBytes) { $0 + $1.byteCount + Self.messageBytes })
     }
 
     private mutating func takeControls(into buffer: inout ByteBuffer) -> Bool {

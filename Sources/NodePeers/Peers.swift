@@ -136,8 +136,6 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     /// The number of members that are getting files.
     var fetching = 0
     var isClosed = false
-    /// Messages that the next turn of the loop sends.
-    private var waiting: [OutgoingMessage] = []
     private var serverChannel: (any Channel)?
     /// What was logged about strangers, and when.
     private var loggedStrangers: [String: NIODeadline] = [:]
@@ -267,27 +265,17 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
 
     // MARK: - Messages
 
-    /// Sends messages to the members that they name. What cannot be sent is dropped.
+    /// Sends messages to the members that they name. What cannot be sent is dropped. A write can end a connection, so the handler
+    /// `closed` may be called before this returns.
     package func send(_ messages: [OutgoingMessage]) {
         loop.preconditionInEventLoop()
-        guard !messages.isEmpty else { return }
-        guard waiting.isEmpty else { return waiting += messages }
-        waiting = messages
-        // Do not send them at once. A write can end a connection, and this calls consensus, which has not finished its current step. Messages that
-        // wait also share writes.
-        loop.execute { self.distribute() }
-    }
-
-    private func distribute() {
-        let messages = waiting
-        waiting = []
-        var touched: [MemberID: OutboundPeer] = [:]
-        for outgoing in messages {
-            guard let dialer = dialer(for: outgoing.message.to), dialer.isUp, let connection = dialer.connection else { continue }
+        for (number, outgoing) in messages.enumerated() {
+            let member = outgoing.message.to
+            guard let dialer = dialer(for: member), dialer.isUp, let connection = dialer.connection else { continue }
             connection.send(outgoing)
-            touched[dialer.id] = connection
+            // Messages to one member share a write.
+            if number + 1 == messages.count || messages[number + 1].message.to != member { connection.pump() }
         }
-        for connection in touched.values { connection.pump() }
     }
 
     /// Sends a report to all members that are connected.

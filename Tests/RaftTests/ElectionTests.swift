@@ -148,14 +148,16 @@ struct ElectionTests {
 
     @Test("the follower that is next takes over soon where the first cannot win")
     func connectionClosedFirstBehind() throws {
-        let cluster = Cluster(voters: 3)
+        var options = Options()
+        options.electionTimeoutTicks = 40
+        let cluster = Cluster(voters: 3, options: options)
         cluster.elect(1)
         try cluster.propose(1)
         cluster.settle(among: [1, 3])
         cluster.network.removeAll()
         cluster.crash(member(1))
         for number: UInt64 in [2, 3] { cluster.with(number) { $0.connectionClosed(with: member(1)) } }
-        for _ in 0..<cluster.options.electionTimeoutTicks / 2 {
+        for _ in 0..<3 {
             for number: UInt64 in [2, 3] { cluster.tick(member(number)) }
             cluster.settle(among: [2, 3])
         }

@@ -51,7 +51,7 @@ struct HostileMessageTests {
         case 6: body = .appendRejected(AppendRejection(index: number(&random), hint: position()))
         case 7: body = .heartbeat(commitIndex: number(&random), readRound: number(&random))
         case 8: body = .heartbeatResponse(readRound: number(&random))
-        case 9: body = .commit(commitIndex: number(&random))
+        case 9: body = random.next() % 2 == 0 ? .commit(commitIndex: number(&random)) : .offer(index: number(&random))
         default:
             body =
                 [.staleTerm, .timeoutNow, .readIndex(ReadID(rawValue: 1)), .readIndexResponse(ReadID(rawValue: 1), index: 3)][

@@ -47,6 +47,7 @@ struct FaultRun {
 
     private mutating func step() {
         let id = anyone()
+        if below(50) == 0 { cluster.nodes[id]!.raft?.earlyCommitters = cluster.ids.filter { _ in below(3) > 0 } }
         switch below(1000) {
         case 0..<540: moveMessage()
         case 540..<740: if isUp(id) { cluster.completeWrites(id, count: 1 + below(3)) }

@@ -202,6 +202,7 @@ struct Oracle {
         }
         committed.append(mark)
         committedIn.append(term)
+        if life.consensus.raft.role == .follower { totals.earlyCommits += 1 }
         let configuration = life.configuration.configuration
         if configuration.isJoint, life.configuration.index == index { totals.joints += 1 }
         for voters in halves(configuration) {

@@ -36,6 +36,14 @@ enum Sabotage: CaseIterable, Sendable {
     case quorumIsOneShort
     /// Entries of older terms are committed when a majority has them.
     case commitsOlderTerms
+    /// A leader offers entries that its own disk does not have yet.
+    case offersBeforeDurable
+    /// A follower commits offered entries that its own disk does not have yet.
+    case commitsOffersBeforeDurable
+    /// A follower commits what its leader's disk and its own have, also if two members are not a quorum.
+    case commitsOffersWithoutQuorum
+    /// A leader answers reads with its own commit index, although a follower has committed more.
+    case readsForgetOffers
     /// Learners count as voters.
     case countsLearners
     /// In a joint configuration, the majority of the new voters is enough to commit.
@@ -65,6 +73,10 @@ enum Sabotage: CaseIterable, Sendable {
             plan.nodes = max(3, plan.nodes)
             plan.faults = [.members, .members, .leaderDeath, .leaderCutOff, .partition]
             plan.faultGap = 200_000
+        case .commitsOffersWithoutQuorum: plan.nodes = 5
+        case .offersBeforeDurable, .commitsOffersBeforeDurable, .readsForgetOffers:
+            plan.nodes = 3
+            plan.faults += [.partition]
         case .takesUnverifiedCopies: plan.faults = [.rot]
         case .raisesLevelUnasked:
             plan.nodes = max(3, plan.nodes)

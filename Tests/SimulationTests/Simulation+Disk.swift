@@ -1,3 +1,4 @@
+import Common
 import Log
 import NIOCore
 import NIOEmbedded
@@ -9,10 +10,10 @@ import TestSupport
 extension Simulation {
     /// Starts to write what is submitted, as the log's thread does, unless the disk is writing.
     func startWriting(_ life: Life) {
-        guard !life.isWriting, !life.consensus.writesInFlight.isEmpty else { return }
+        guard !life.isWriting, life.consensus.openWriteCount > 0 else { return }
         life.isWriting = true
         if sabotage == .completesBeforeWriting {
-            life.consensus.persisted(count: life.consensus.writesInFlight.count)
+            life.consensus.persisted(count: life.consensus.openWriteCount)
             life.loop.run()
         }
         later(draw(20...100), on: life) { $0.write($1) }
@@ -35,7 +36,7 @@ extension Simulation {
 
     /// Lets the log do what its thread does when nothing was submitted for a while.
     func writeIdle(_ life: Life) {
-        guard !life.isWriting, life.consensus.writesInFlight.isEmpty, chance(5) else { return }
+        guard !life.isWriting, life.consensus.openWriteCount == 0, chance(5) else { return }
         _ = step(life, becoming: life.view)
     }
 
@@ -84,6 +85,12 @@ extension Simulation {
             }
             fail(Violation("a reader of \(life.node.name) through entry \(visible): \(error)"))
         }
+    }
+
+    /// Lets the other nodes report whether they have readers.
+    func reportReaders(to life: Life) {
+        guard life.node.level == .supported else { return }
+        for node in nodes where node !== life.node { life.consensus.setHasReaders(chance(60), at: node.id) }
     }
 
     /// Waits until the node has applied all entries that are committed now.

@@ -149,6 +149,7 @@ extension Simulation {
             if !wasTransferring, life.consensus.raft.isTransferring { simulation.oracle.totals.stallTransfers += 1 }
             if simulation.chance(5) { simulation.logLine(life) }
             if simulation.chance(5) { simulation.raiseLevel(life) }
+            if simulation.chance(10) { simulation.reportReaders(to: life) }
             if simulation.chance(4) { simulation.read(life) }
             if simulation.chance(3) { simulation.askForRead(life) }
             simulation.writeIdle(life)

@@ -34,6 +34,10 @@ extension Simulation {
                 guard !raft.configuration.voters.contains(member), !raft.ballots.contains(where: { $0.member == member }) else { continue }
                 life.consensus.raft.ballots.append((member, true))
             }
+        case (.offersBeforeDurable, .offer(let index)):
+            incoming.message.body = .offer(index: max(index, raft.log.lastIndex))
+        case (.commitsOffersBeforeDurable, .offer(let index)) where raft.log.term(at: index) == incoming.message.term:
+            incoming.message.body = .commit(commitIndex: index)
         case (.forgesAcknowledgements, .appendAccepted(let index)):
             incoming.message.body = .appendAccepted(matchIndex: min(index + 1, raft.log.lastIndex))
         case (.ignoresPreviousEntries, .append(var append)):
@@ -62,6 +66,14 @@ extension Simulation {
             for peer in raft.peers.indices { life.consensus.raft.peers[peer].readRound = raft.reads.round }
             life.consensus.raft.answerReads()
             life.consensus.pump()
+        }
+        if sabotage == .readsForgetOffers { life.consensus.raft.offeredIndex = 0 }
+        if sabotage == .commitsOffersWithoutQuorum, raft.log.term(at: raft.durableIndex) == raft.term {
+            for follower in nodes.compactMap(\.life) where follower.consensus.raft.leader == raft.id && follower.term == raft.term {
+                let index = min(raft.durableIndex, follower.consensus.raft.durableIndex)
+                guard follower !== life, follower.consensus.raft.log.term(at: index) == raft.term else { continue }
+                follower.consensus.raft.commit(through: index)
+            }
         }
         guard let index = wrongCommitIndex(raft, sabotage), index > raft.commitIndex, index <= raft.log.lastIndex,
             sabotage == .commitsOlderTerms || raft.log.term(at: index) == raft.term

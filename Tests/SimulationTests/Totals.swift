@@ -22,6 +22,8 @@ struct Totals: CustomStringConvertible {
     var settings = 0
     var reads = 0
     var rereads = 0
+    /// Entries that a follower has committed before its leader.
+    var earlyCommits = 0
     var wipes = 0
     /// Older copies of data directories that were noticed.
     var oldCopies = 0
@@ -68,6 +70,7 @@ struct Totals: CustomStringConvertible {
         left.settings += right.settings
         left.reads += right.reads
         left.rereads += right.rereads
+        left.earlyCommits += right.earlyCommits
         left.wipes += right.wipes
         left.oldCopies += right.oldCopies
         left.joins += right.joins
@@ -92,7 +95,7 @@ struct Totals: CustomStringConvertible {
         \(diskFaults) disk faults, \(pauses) pauses, \(jumps) clock jumps, \(partitions) partitions, \(truncations) truncations, \(segments) segments, \
         \(aborts) aborted runs, \(transactions) transactions (\(reported) reported to clients), \(restarts) crashes of the source, \(settings) changes of settings, \
         \(reads) reads, \(rereads) appends read from disk, \(wipes) wiped directories, \(oldCopies) old copies, \(joins) joins, \(removals) removals, \(demotions) demotions, \
-        \(upgrades) upgrades, \
+        \(upgrades) upgrades, \(earlyCommits) entries first committed by a follower, \
         \(purges) purges, \(snapshots) replaced logs, \(rots) damaged files, \(repairs) repairs, \
         \(joints) joint configurations (\(jointElections) elections in one), \(transfers) transfers (\(reverted) reverted), \(stalls) stalled disks (\(stallTransfers) leaders gave way)
         """

@@ -15,7 +15,10 @@ public struct Output: Hashable, Sendable {
     /// The second step of a membership change. This leader must propose it now.
     public var nextConfiguration: Configuration?
 
-    public var isEmpty: Bool { self == Output() }
+    public var isEmpty: Bool {
+        write == nil && messages.isEmpty && committedIndex == nil && reads.isEmpty && status == nil && configuration == nil
+            && nextConfiguration == nil
+    }
 }
 
 /// The result of one `Raft.requestRead()`.

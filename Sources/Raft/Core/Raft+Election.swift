@@ -90,6 +90,7 @@ extension Raft {
         if request.isPreVote {
             let answerTerm = isGranted ? message.term : term
             send(.voteResponse(isPreVote: true, isGranted: isGranted), to: message.from, term: answerTerm)
+            if role == .follower, leader == nil, !request.last.isAtLeastAsUpToDate(as: log.last) { campaignSoon(insteadOf: message.from) }
         } else if isGranted {
             hardState.vote = message.from
             electionElapsed = 0
@@ -97,6 +98,13 @@ extension Raft {
         } else {
             send(.voteResponse(isPreVote: false, isGranted: false), to: message.from)
         }
+    }
+
+    /// Shortens the wait for this member's own election, because the member whose turn it was has a shorter log. Those who refuse it begin one tick
+    /// after each other, so that they do not split the votes.
+    private mutating func campaignSoon(insteadOf candidate: MemberID) {
+        let place = configuration.voters.members.count { $0 < id && $0 != candidate }
+        electionTimeout = min(electionTimeout, electionElapsed + 1 + place)
     }
 
     mutating func count(_ isGranted: Bool, from member: MemberID) {

@@ -48,6 +48,7 @@ extension Raft {
             peers[peer].rounds.reached(index, lastIndex: log.lastIndex)
             if peers[peer].matchIndex > before {
                 if let age = writes.age(of: index) { peers[peer].ticksToAcknowledge = age }
+                noteFirstAnswers()
                 advanceCommit()
             }
         case .appendRejected(let rejection):
@@ -76,6 +77,17 @@ extension Raft {
         return peer.matchIndex >= commitIndex || peer.rounds.isQuick(within: options.electionTimeoutTicks)
     }
 
+    /// The index up to which a quorum has the log as soon as this leader's own disk has it.
+    var indexOnPeers: LogIndex { configuration.committedIndex { $0 == id ? log.lastIndex : matchIndex(of: $0) } }
+
+    /// Updates ``Progress/answersFirst`` if the last acknowledgement has completed a quorum.
+    private mutating func noteFirstAnswers() {
+        let index = indexOnPeers
+        guard index > acknowledgedIndex else { return }
+        acknowledgedIndex = index
+        for peer in peers.indices { peers[peer].answersFirst = peers[peer].matchIndex >= index }
+    }
+
     /// Commits the entries that are durable on a quorum.
     mutating func advanceCommit() {
         let index = configuration.committedIndex(matchIndex(of:))
@@ -83,6 +95,7 @@ extension Raft {
         // later term can still replace it (Raft paper, figure 8). It is committed together with a later entry of this term.
         guard index > commitIndex, index <= log.lastIndex, log.term(at: index) == term else { return }
         commit(through: index)
+        answerReads()
         let current = configurations.current
         if current.index <= commitIndex, !current.configuration.isVoter(id) { leaveAfterRemoval() }
     }
@@ -117,6 +130,7 @@ extension Raft {
             peers[peer].wantsLossCheck = false
             sendAppend(to: peer, limit: 0, isPipelined: false)
         }
+        sendOffer(to: peer)
         sendCommitIndex(to: peer)
         if peers[peer].id == transferee, !isTransferSent, peers[peer].matchIndex == log.lastIndex {
             isTransferSent = true

@@ -18,7 +18,8 @@ extension Raft {
     /// A new leader does not know all entries that earlier leaders committed until an entry of its own term is committed. Reads wait until then.
     mutating func startReadRound() {
         guard reads.hasWaiting, hasCommittedInTerm else { return }
-        reads.beginRound(at: commitIndex)
+        // A peer may have committed and served what it was offered, although its acknowledgement has not arrived yet.
+        reads.beginRound(at: max(commitIndex, offeredIndex))
         broadcastHeartbeat()
         answerReads()
     }
@@ -28,7 +29,7 @@ extension Raft {
         let confirmed = configuration.committedIndex { member in
             member == id ? reads.round : peers.first { $0.id == member }?.readRound
         }
-        for (request, index) in reads.takeConfirmed(round: confirmed) {
+        for (request, index) in reads.takeConfirmed(round: confirmed, commitIndex: commitIndex) {
             if request.from == id {
                 readStates.append(ReadState(id: request.id, index: index))
             } else {

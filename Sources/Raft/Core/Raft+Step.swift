@@ -27,6 +27,10 @@ extension Raft {
         case .commit(let index):
             follow(message.from)
             commit(through: min(index, log.lastIndex))
+        case .offer(let index):
+            follow(message.from)
+            offeredIndex = max(offeredIndex, index)
+            commitOffered()
         case .appendAccepted, .appendRejected, .heartbeatResponse:
             receiveFromFollower(message)
         case .staleTerm:
@@ -43,7 +47,7 @@ extension Raft {
     /// Throws if the message contradicts what this member knows.
     private func checkAgainstLog(_ message: Message) throws(MessageError) {
         switch message.body {
-        case .append, .heartbeat, .commit:
+        case .append, .heartbeat, .commit, .offer:
             guard message.term > term || (role != .leader && (leader == nil || leader == message.from)) else {
                 throw .secondLeader(message.from, term: term)
             }
@@ -77,7 +81,7 @@ extension Raft {
             if !request.isPreVote { becomeFollower(term: message.term, leader: nil) }
         case .voteResponse(isPreVote: true, isGranted: true):
             break
-        case .append, .heartbeat, .commit:
+        case .append, .heartbeat, .commit, .offer:
             becomeFollower(term: message.term, leader: message.from)
         default:
             becomeFollower(term: message.term, leader: nil)
@@ -87,7 +91,7 @@ extension Raft {
 
     private mutating func answerOlderTerm(_ message: Message) {
         switch message.body {
-        case .append, .heartbeat, .commit:
+        case .append, .heartbeat, .commit, .offer:
             // A member that lost an election in a higher term ignores this leader's messages. The other members hear the leader, so they ignore the
             // vote requests of that member. Without an answer, it would stay in this state forever. The answer makes the leader step down, and one
             // election brings all members into the same term.

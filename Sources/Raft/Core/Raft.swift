@@ -29,6 +29,9 @@ public struct Raft: Sendable {
     /// Whether this member may vote and lead. It must be false if the member has lost entries that it once acknowledged: with its vote, members
     /// without those entries could form a majority. The member still receives the log. After a repair, the caller may set this to true again.
     public var mayVote: Bool
+    /// The members to which this one, as the leader, offers entries: see ``Message/Body/offer(index:)``. They learn of a commit one round trip
+    /// sooner.
+    package var earlyCommitters: [MemberID] = []
 
     var sizes: EntrySizes
     var configurations: ConfigurationHistory
@@ -44,6 +47,10 @@ public struct Raft: Sendable {
     var transferee: MemberID?
     var isTransferSent = false
     var noOpIndex: LogIndex?
+    /// The highest index that this term's leader has offered: to any peer if it is this member, otherwise to this member.
+    var offeredIndex: LogIndex = 0
+    /// At the leader: the highest index that enough peers for a quorum have acknowledged.
+    var acknowledgedIndex: LogIndex = 0
 
     // What takeOutput() returns next, and what it has reported before.
     var outbox: [Message] = []
@@ -160,7 +167,13 @@ public struct Raft: Sendable {
     public mutating func persisted(through id: UInt64) {
         let released = writes.complete(through: id)
         deliver(released)
-        if role == .leader { advanceCommit() }
+        if role == .leader { advanceCommit() } else { commitOffered() }
+    }
+
+    /// Whether anything waits for the writes in flight. If not, the caller may report them as durable with its next input: a leader has no use for
+    /// its own copy of an entry before a peer has acknowledged it.
+    package var awaitsWrites: Bool {
+        role != .leader || !earlyCommitters.isEmpty || commitIndex > durableIndex || indexOnPeers > commitIndex
     }
 
     /// Sends the messages that waited for a write, except those that are no longer valid.
@@ -222,5 +235,7 @@ public struct Raft: Sendable {
         precondition(newTerm > term, "terms only rise")
         hardState = HardState(term: newTerm, vote: vote)
         proposedConfigurationIndex = nil
+        offeredIndex = 0
+        acknowledgedIndex = 0
     }
 }

@@ -32,15 +32,15 @@ struct ReadQueue: Sendable {
         waiting.append(Request(id: id, from: member))
     }
 
-    /// Begins a round of heartbeats. When a quorum has confirmed it, all waiting reads are answered with `index`.
+    /// Begins a round of heartbeats. When a quorum has confirmed it, and `index` is committed, all waiting reads are answered with `index`.
     mutating func beginRound(at index: LogIndex) {
         round += 1
         for request in waiting { confirming.append(Confirming(request: request, index: index, round: round)) }
         waiting.removeAll()
     }
 
-    mutating func takeConfirmed(round confirmed: UInt64) -> [(request: Request, index: LogIndex)] {
-        let count = confirming.prefix { $0.round <= confirmed }.count
+    mutating func takeConfirmed(round confirmed: UInt64, commitIndex: LogIndex) -> [(request: Request, index: LogIndex)] {
+        let count = confirming.prefix { $0.round <= confirmed && $0.index <= commitIndex }.count
         defer { confirming.removeFirst(count) }
         return confirming.prefix(count).map { ($0.request, $0.index) }
     }

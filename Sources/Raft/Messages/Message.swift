@@ -25,6 +25,9 @@ public struct Message: Hashable, Sendable {
         case heartbeatResponse(readRound: UInt64)
         /// Entries up to `commitIndex` are committed, and the receiver is known to have them. The receiver does not answer.
         case commit(commitIndex: LogIndex)
+        /// The leader's log is durable up to `index`, which is an entry of its term, and the leader and the receiver together are a quorum. So each
+        /// of these entries is committed as soon as it is durable at the receiver, too. The receiver does not answer.
+        case offer(index: LogIndex)
         /// An answer to a leader of an older term, which then steps down.
         case staleTerm
         /// Asks the receiver to start an election now, without a pre-vote, because the sender transfers leadership to it.

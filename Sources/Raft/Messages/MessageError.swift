@@ -25,7 +25,7 @@ extension Message {
             guard request.last.isInRange, request.last.term <= term else { throw .malformed }
         case .appendRejected(let rejection):
             guard rejection.index < Message.maxNumber, rejection.hint.isInRange else { throw .malformed }
-        case .appendAccepted(let index), .heartbeat(let index, _), .commit(let index), .readIndexResponse(_, let index):
+        case .appendAccepted(let index), .heartbeat(let index, _), .commit(let index), .offer(let index), .readIndexResponse(_, let index):
             guard index < Message.maxNumber else { throw .malformed }
         case .voteResponse, .heartbeatResponse, .staleTerm, .timeoutNow, .readIndex: break
         }

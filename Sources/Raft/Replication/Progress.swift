@@ -15,6 +15,8 @@ public struct Progress: Hashable, Sendable {
     public internal(set) var nextIndex: LogIndex
     /// Whether the leader has heard the peer in the current election timeout.
     public internal(set) var isRecentlyActive = false
+    /// Whether the peer was among those whose acknowledgements completed the last quorum. If they stay as quick, the next commit needs no other.
+    package internal(set) var answersFirst = true
 
     var inflights: Inflights
     var isProbeSent = false

@@ -227,14 +227,16 @@ final class Node: AdminBackend, Sendable {
         handlers.bytes = { consensus.receivedBytes(from: $0) }
         handlers.closed = { member in
             reports.connectionClosed(with: member)
+            consensus.setHasReaders(false, at: member)
             consensus.connectionClosed(with: member)
         }
         handlers.request = { [self] member, request in
             request == MembershipCheck.request ? await membership.answerMembership(of: member) : await perform(request)
         }
-        handlers.report = { [weak peers] member, bytes in
+        handlers.report = { member, bytes in
             guard let report = reports.take(bytes, from: member) else { return }
-            peers?.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
+            peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
+            consensus.setHasReaders(!report.replicas.isEmpty, at: member)
         }
         handlers.segment = { [repair] in repair.offer($0) }
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }

@@ -19,6 +19,7 @@ import Testing
         .appendRejected(AppendRejection(index: 9, hint: LogPosition(index: 4, term: 1))), .heartbeat(commitIndex: 5, readRound: 6),
         .heartbeatResponse(readRound: .max), .commit(commitIndex: 8), .staleTerm, .timeoutNow, .readIndex(ReadID(rawValue: 77)),
         .readIndexResponse(ReadID(rawValue: 78), index: 3),
+        .offer(index: 9),
     ]
 
     @Test func `every message of the core arrives as it was sent`() async throws {

@@ -1,0 +1,51 @@
+import Common
+import Log
+import NIOCore
+import Raft
+
+extension Consensus: NIOScheduledCallbackHandler {
+    /// Notes whether readers wait for commits at another member. While this node leads, such a member learns of each commit as soon as possible.
+    package func setHasReaders(_ hasReaders: Bool, at member: MemberID) {
+        loop.preconditionInEventLoop()
+        membersWithReaders.removeAll { $0 == member }
+        if hasReaders { membersWithReaders.append(member) }
+        // An older release would close the connection at an offer.
+        raft.earlyCommitters =
+            membersWithReaders.isEmpty || committed.snapshot.state.settings.featureLevel < .five ? [] : membersWithReaders
+    }
+
+    func send(_ messages: [Message]) {
+        var due: [OutgoingMessage] = []
+        for message in messages { pacer.pass(withEntries(message), need: need(of: message.to), into: &due) }
+        send(due: due)
+    }
+
+    /// Ends a pause of the pacer.
+    package func handleScheduledCallback(eventLoop: some EventLoop) {
+        isPausing = false
+        if !isStopped { send(due: pacer.endPause()) }
+    }
+
+    private func send(due: [OutgoingMessage]) {
+        if !due.isEmpty { onMessages?(due) }
+        guard pacer.needsPause, !isPausing else { return }
+        isPausing = (try? loop.scheduleCallback(in: MessagePacer.pause, handler: self)) != nil
+    }
+
+    private func need(of member: MemberID) -> MessagePacer.Need {
+        guard ticks >= unpacedUntil, !raft.isTransferring, !membersWithReaders.contains(member),
+            let peer = raft.peers.firstIndex(where: { $0.id == member }), raft.peers[peer].state == .replicate
+        else { return .entriesAndCommits }
+        return raft.peers[peer].answersFirst ? .entries : .nothing
+    }
+
+    private func withEntries(_ message: Message) -> OutgoingMessage {
+        guard case .append(let append) = message.body else { return OutgoingMessage(message: message) }
+        let entries = append.entries.indices.map { number in
+            let entry = tail[append.previous.index + 1 + UInt64(number)]
+            precondition(entry == nil || entry?.header.term == append.entries[number].term, "the tail and the core disagree")
+            return entry
+        }
+        return OutgoingMessage(message: message, entries: entries)
+    }
+}

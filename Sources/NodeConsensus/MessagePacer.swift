@@ -1,0 +1,89 @@
+import NIOCore
+import Raft
+
+/// Keeps back a leader's messages for which nothing waits, for one pause at most, and joins them. With a quick series of small commits, a member
+/// that is not needed for the quorum then writes and syncs once for several, and a member without readers learns of a commit with the next entry.
+///
+/// For `Raft` this is only a network with a delay. If a member that was needed becomes slow, another one has the entries a pause later, answers
+/// first, and takes its place.
+struct MessagePacer {
+    /// What a member must get at once.
+    enum Need {
+        /// It has readers.
+        case entriesAndCommits
+        /// Commits wait for it.
+        case entries
+        case nothing
+    }
+
+    static let pause = TimeAmount.milliseconds(2)
+    /// Joining saves nothing for more bytes or entries.
+    private static let maxHeldBytes = 64 << 10
+    private static let maxHeldEntries = 64
+
+    /// At most one message for each member.
+    private var held: [OutgoingMessage] = []
+    /// Whether entries for which nothing waits were sent in this pause. The first ones after a quiet time go at once, so that all members race for
+    /// the quorum, and the quickest is found.
+    private var hasSentSpare = false
+
+    /// Whether ``endPause()`` must be called, at most ``pause`` from now.
+    var needsPause: Bool { hasSentSpare || !held.isEmpty }
+
+    /// Takes a message, and appends to `due` what must be sent now. Each member gets its messages in their order.
+    mutating func pass(_ message: OutgoingMessage, need: Need, into due: inout [OutgoingMessage]) {
+        var message = message
+        if let place = held.firstIndex(where: { $0.message.to == message.message.to }) {
+            let earlier = held.remove(at: place)
+            if !message.join(after: earlier) { due.append(earlier) }
+        }
+        guard Self.mayWait(message, need: need) else { return due.append(message) }
+        if message.entries.isEmpty || hasSentSpare { return held.append(message) }
+        hasSentSpare = true
+        due.append(message)
+    }
+
+    /// Returns everything that was kept back.
+    mutating func endPause() -> [OutgoingMessage] {
+        defer { held = [] }
+        hasSentSpare = held.contains { !$0.entries.isEmpty }
+        return held
+    }
+
+    private static func mayWait(_ outgoing: OutgoingMessage, need: Need) -> Bool {
+        switch outgoing.message.body {
+        case .commit: need != .entriesAndCommits
+        case .append(let append):
+            // Entries that are only in files are for a member that is behind.
+            need == .nothing && !append.isSnapshot && (1...maxHeldEntries).contains(append.entries.count)
+                && append.entries.reduce(0) { $0 + $1.byteCount } <= maxHeldBytes && outgoing.entries.allSatisfy { $0 != nil }
+        default: false
+        }
+    }
+}
+
+extension OutgoingMessage {
+    /// Adds what `earlier`, a message to the same member, says. Returns false, and changes nothing, if one message cannot say both.
+    fileprivate mutating func join(after earlier: OutgoingMessage) -> Bool {
+        guard earlier.message.term == message.term else { return false }
+        switch (earlier.message.body, message.body) {
+        case (.commit(let first), .commit(let second)): message.body = .commit(commitIndex: max(first, second))
+        case (.commit(let index), .append(var append)) where !append.isSnapshot:
+            append.commitIndex = max(append.commitIndex, index)
+            message.body = .append(append)
+        case (.append(var append), .commit(let index)):
+            append.commitIndex = max(append.commitIndex, index)
+            message.body = .append(append)
+            entries = earlier.entries
+        case (.append(var first), .append(let second))
+        where !second.isSnapshot && second.previous.index == first.previous.index + UInt64(first.entries.count)
+            && first.entries.count + second.entries.count <= Options().maxAppendEntries:
+            first.entries += second.entries
+            first.commitIndex = max(first.commitIndex, second.commitIndex)
+            message.body = .append(first)
+            entries = earlier.entries + entries
+        default: return false
+        }
+        return true
+    }
+}
