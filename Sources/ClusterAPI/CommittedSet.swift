@@ -64,7 +64,9 @@ package struct CommittedSet: Sendable {
         }
         // The set must be read after that entry was.
         let leader = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
-        guard leader.leader == leader.node, leader.term == term, leader.appliedIndex >= leader.commitIndex else {
+        // A follower with readers may know of a commit before the leader does.
+        let commitIndex = found.reduce(leader.commitIndex) { max($0, $1.status.commitIndex) }
+        guard leader.leader == leader.node, leader.term == term, leader.appliedIndex >= commitIndex else {
             throw ClusterError(.timedOut, "\(status.node) has not applied everything that it committed in term \(term)")
         }
         let voters = leader.members.filter { $0.role != .learner }.map(\.name)

@@ -33,7 +33,7 @@ extension Consensus: NIOScheduledCallbackHandler {
     }
 
     private func need(of member: MemberID) -> MessagePacer.Need {
-        guard ticks >= unpacedUntil, !raft.isTransferring, !membersWithReaders.contains(member),
+        guard isPacing, !membersWithReaders.contains(member),
             let peer = raft.peers.firstIndex(where: { $0.id == member }), raft.peers[peer].state == .replicate
         else { return .entriesAndCommits }
         return raft.peers[peer].answersFirst ? .entries : .nothing

@@ -40,8 +40,10 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var pacer = MessagePacer()
     /// Whether the end of the pacer's pause is scheduled.
     var isPausing = false
-    /// The tick before which no message is kept back. A client that has changed a setting may ask any member for it next.
-    var unpacedUntil: UInt64 = 0
+    /// The index of the last entry without events that this process has written, and the tick from which messages may be kept back again after it.
+    /// A client that has changed a setting may ask any member for it next.
+    private var lastRecordIndex: UInt64 = 0
+    private var pacedFrom: UInt64 = 0
     var membersWithReaders: [MemberID] = []
     private let role: Mutex<Role>
     private var ticker: RepeatedTask?
@@ -110,6 +112,9 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// The number of writes that the log has not completed. Read it on the loop.
     var openWriteCount: Int { writesInFlight.count - completedWrites.count }
 
+    /// Whether messages may be kept back.
+    var isPacing: Bool { appliedIndex >= lastRecordIndex && ticks >= pacedFrom && !raft.isTransferring }
+
     // MARK: - Life
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
@@ -167,16 +172,17 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
                 takeCompletedWrites()
                 continue
             }
-            let write = output.write.map(prepare)
+            if let write = output.write { submit(write) }
             // Do this before the steps below. They could change the conditions that `Raft` has just checked.
             if output.nextConfiguration != nil { leaveJoint() }
-            // Messages go first, because an entry's way to another member's disk is longer than to this one's.
             if !output.messages.isEmpty { send(output.messages) }
-            if let write { log.submit(write) }
             if let status = output.status { report(status) }
             if output.configuration != nil { publishMembership() }
             for read in output.reads { finish(read) }
-            if let index = output.committedIndex { apply(through: index) }
+            if let index = output.committedIndex {
+                if appliedIndex < lastRecordIndex { pacedFrom = ticks + 2 }
+                apply(through: index)
+            }
         }
         role.withLock {
             $0.lastIndex = raft.log.lastIndex
@@ -186,7 +192,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         finishTransfers()
     }
 
-    private func prepare(_ write: Write) -> LogWrite {
+    private func submit(_ write: Write) {
         var stored = LogWrite()
         if let hardState = write.hardState {
             stored.hardState = StoredHardState(term: hardState.term, vote: hardState.vote?.rawValue ?? 0, durable: 0, commit: 0)
@@ -205,12 +211,12 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
             stored.entries.reserveCapacity(Int(last - write.firstIndex + 1))
             for index in write.firstIndex...last {
                 guard let entry = tail[index] else { preconditionFailure("entry \(index) is to be written and not in memory") }
-                if entry.header.kind != .events { unpacedUntil = ticks + 2 }
+                if entry.header.kind != .events { lastRecordIndex = index }
                 stored.entries.append(entry)
             }
         }
         writesInFlight.append(write.id)
-        return stored
+        log.submit(stored)
     }
 
     /// Called on the log's thread when the oldest `count` writes are durable.

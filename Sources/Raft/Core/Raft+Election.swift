@@ -90,7 +90,7 @@ extension Raft {
         if request.isPreVote {
             let answerTerm = isGranted ? message.term : term
             send(.voteResponse(isPreVote: true, isGranted: isGranted), to: message.from, term: answerTerm)
-            if role == .follower, leader == nil, !request.last.isAtLeastAsUpToDate(as: log.last) { campaignSoon(insteadOf: message.from) }
+            if !request.last.isAtLeastAsUpToDate(as: log.last) { campaignSoon() }
         } else if isGranted {
             hardState.vote = message.from
             electionElapsed = 0
@@ -100,11 +100,12 @@ extension Raft {
         }
     }
 
-    /// Shortens the wait for this member's own election, because the member whose turn it was has a shorter log. Those who refuse it begin one tick
-    /// after each other, so that they do not split the votes.
-    private mutating func campaignSoon(insteadOf candidate: MemberID) {
-        let place = configuration.voters.members.count { $0 < id && $0 != candidate }
-        electionTimeout = min(electionTimeout, electionElapsed + 1 + place)
+    /// Starts this member's election at the next tick, because this term's leader is gone, and the member whose turn it was has a shorter log. With
+    /// more than three voters several could refuse that member, and would split the votes, so they wait for their turns.
+    private mutating func campaignSoon() {
+        guard role == .follower, leader == nil, log.last.term == term, configuration.voters.members.count <= 3, !configuration.isJoint
+        else { return }
+        electionTimeout = min(electionTimeout, electionElapsed + 1)
     }
 
     mutating func count(_ isGranted: Bool, from member: MemberID) {

@@ -8,6 +8,8 @@ extension Raft {
         guard index > max(commitIndex, peers[peer].sentCommitIndex), index < peers[peer].nextIndex, peers[peer].state == .replicate,
             earlyCommitters.contains(member), log.term(at: index) == term, isQuorum(with: member)
         else { return }
+        // A peer that does not know that the last change of the members is committed would ignore the offer.
+        guard peers[peer].sentCommitIndex >= configurations.current.index else { return }
         // If the offer is lost, a heartbeat contains the commit index.
         peers[peer].sentCommitIndex = index
         offeredIndex = index
