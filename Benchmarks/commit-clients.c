@@ -18,10 +18,8 @@ struct client {
 static void *insert_rows(void *argument) {
     struct client *client = argument;
     for (long number = 0; number < client->commits; number++) {
-        char text[100];
-        snprintf(text, sizeof text, "INSERT INTO bench.delay VALUES (%ld)", client->first + number);
         double start = now();
-        query(client->connection, text);
+        insert_row(client->connection, client->first + number);
         client->taken[number] = now() - start;
     }
     return NULL;
@@ -39,7 +37,7 @@ int main(int count, char **arguments) {
     double *taken = calloc((size_t)(clients * commits), sizeof *taken);
     if (taken == NULL) fail("no memory");
     for (long index = 0; index < clients; index++) {
-        struct connection *connection = connect_to((uint16_t)atoi(arguments[1]), arguments[2]);
+        struct connection *connection = connect_to((uint16_t)atoi(arguments[1]), arguments[2], false);
         all[index] = (struct client){.connection = connection, .first = first + index * commits, .commits = commits, .taken = taken + index * commits};
     }
     double begun = now();

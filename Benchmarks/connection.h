@@ -1,9 +1,10 @@
-// A MySQL connection to 127.0.0.1 for the programs that measure, without a password and without TLS. It has only the parts of the protocol that they
-// need. Every error ends the program.
+// A MySQL connection to 127.0.0.1 for the programs that measure, without a password. It has only the parts of the protocol that they need.
+// Every error ends the program.
 #pragma once
 #include "clock.h"
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -17,11 +18,11 @@
 enum { packet_header_bytes = 4, max_packet_bytes = 0xffffff };
 enum { ok_byte = 0x00, null_byte = 0xfb, eof_byte = 0xfe, error_byte = 0xff };
 enum { com_query = 0x03, com_binlog_dump_gtid = 0x1e };
-enum { dump_non_block = 0x01, dump_through_gtid = 0x04 };
-enum { client_protocol_41 = 1 << 9, client_transactions = 1 << 13, client_secure_connection = 1 << 15, client_plugin_auth = 1 << 19 };
+enum { client_protocol_41 = 1 << 9, client_ssl = 1 << 11, client_transactions = 1 << 13, client_secure_connection = 1 << 15, client_plugin_auth = 1 << 19 };
 
 struct connection {
     int socket;
+    SSL *tls; // NULL without TLS
     uint8_t sequence;
     size_t start, end;
     uint8_t buffer[256 << 10];
@@ -36,7 +37,7 @@ static _Noreturn void fail(const char *what) {
 
 // Reads the server's next bytes into the buffer.
 static void receive(struct connection *from) {
-    ssize_t count = read(from->socket, from->buffer, sizeof from->buffer);
+    ssize_t count = from->tls ? SSL_read(from->tls, from->buffer, sizeof from->buffer) : read(from->socket, from->buffer, sizeof from->buffer);
     if (count <= 0) fail(count == 0 ? "the server closed the connection" : "the connection failed");
     from->start = 0;
     from->end = (size_t)count;
@@ -69,7 +70,9 @@ static void send_packet(struct connection *to, uint8_t *packet, size_t payload_b
     packet[2] = payload_bytes >> 16 & 0xff;
     packet[3] = to->sequence;
     size_t count = packet_header_bytes + payload_bytes;
-    if (write(to->socket, packet, count) != (ssize_t)count) fail("the connection failed");
+    ssize_t written = to->tls ? SSL_write(to->tls, packet, (int)count) : write(to->socket, packet, count);
+    if (written != (ssize_t)count) fail("the connection failed");
+    to->sequence++;
 }
 
 // If the packet is an error, prints the server's message without its code and SQL state, and ends the program.
@@ -94,16 +97,40 @@ static uint8_t answer(struct connection *from) {
     return first;
 }
 
+// Like MySQL's clients by default, it does not check the certificate, and prefers AES-128.
+static void start_tls(struct connection *to) {
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    if (context == NULL || SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384") != 1) fail("TLS cannot be set up");
+    // With one read for each record, the reader would be slower than the server.
+    SSL_CTX_set_read_ahead(context, 1);
+    SSL_CTX_set_default_read_buffer_len(context, sizeof to->buffer);
+    to->tls = SSL_new(context);
+    if (to->tls == NULL || SSL_set_fd(to->tls, to->socket) != 1 || SSL_connect(to->tls) != 1) fail("the TLS handshake failed");
+}
+
+// The name of the cipher that the server has chosen, or "none".
+static inline const char *cipher_of(const struct connection *connection) { return connection->tls ? SSL_get_cipher_name(connection->tls) : "none"; }
+
+// Reads an argument that is "tls" or "plain".
+static inline bool wants_tls(const char *argument) {
+    if (strcmp(argument, "tls") != 0 && strcmp(argument, "plain") != 0) fail("a connection is either tls or plain");
+    return strcmp(argument, "tls") == 0;
+}
+
 // With an empty password, every plugin expects an empty answer.
-static void log_in(struct connection *to, const char *user) {
+static void log_in(struct connection *to, const char *user, bool with_tls) {
     answer(to);
     uint8_t packet[256] = {0};
     uint8_t *part = packet + packet_header_bytes;
-    uint32_t capabilities = client_protocol_41 | client_transactions | client_secure_connection | client_plugin_auth;
+    uint32_t capabilities = client_protocol_41 | client_transactions | client_secure_connection | client_plugin_auth | (with_tls ? client_ssl : 0);
     for (int byte = 0; byte < 4; byte++) *part++ = capabilities >> 8 * byte & 0xff;
     for (int byte = 0; byte < 4; byte++) *part++ = max_packet_bytes >> 8 * byte & 0xff;
     *part++ = 45; // utf8mb4
     part += 23;
+    if (with_tls) { // The request for TLS is the login up to here.
+        send_packet(to, packet, (size_t)(part - packet) - packet_header_bytes);
+        start_tls(to);
+    }
     size_t length = strlen(user);
     if (length > 32) fail("the user's name is too long");
     memcpy(part, user, length);
@@ -121,7 +148,7 @@ static void log_in(struct connection *to, const char *user) {
     if (first != ok_byte) fail("the login takes more than an empty password");
 }
 
-static struct connection *connect_to(uint16_t port, const char *user) {
+static struct connection *connect_to(uint16_t port, const char *user, bool with_tls) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
     int on = 1;
     struct connection *new = calloc(1, sizeof *new);
@@ -129,7 +156,7 @@ static struct connection *connect_to(uint16_t port, const char *user) {
     new->socket = socket(AF_INET, SOCK_STREAM, 0);
     if (new->socket < 0 || connect(new->socket, (struct sockaddr *)&address, sizeof address) != 0) fail("the server cannot be reached");
     setsockopt(new->socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    log_in(new, user);
+    log_in(new, user, with_tls);
     return new;
 }
 
@@ -147,4 +174,10 @@ static void send_query(struct connection *to, const char *text) {
 static void query(struct connection *to, const char *text) {
     send_query(to, text);
     if (answer(to) != ok_byte) fail("the server did not answer OK");
+}
+
+static inline void insert_row(struct connection *primary, long id) {
+    char text[100];
+    snprintf(text, sizeof text, "INSERT INTO bench.delay VALUES (%ld)", id);
+    query(primary, text);
 }

@@ -1,99 +1,86 @@
 # Measures how long after its commit a row is on a replica; sourced by scripts/bench.
 # shellcheck shell=bash
 
-commits=300 # in each run, idle and under load
-delay_rows=()
+declare -A delay_commits=([idle]=250 [load]=150) # in each run
 
-# start_chain: starts the replica, and the MySQL server that stands between it and the primary in one of the three chains.
-start_chain() {
-    replica_port=$(free_port 14406)
-    start_server replica "$replica_port" 2 --sync-binlog=0 --innodb-flush-log-at-trx-commit=0
-    replica_pid=$server_pid
-    intermediate_port=$(free_port 14506)
-    # With MySQL's defaults it makes transactions durable, as the nodes do.
+# time_rows COUNT: commits rows, and waits for each on the replica. Sets p50, p99, question and pace.
+time_rows() {
+    read -r p50 p99 question pace < <("$folder/commit-delay" "$primary_port" "$replica_port" bench "$1" "$next_row")
+    next_row=$((next_row + $1))
+}
+
+# measure_chain NAME SOURCE_PORT: measures from the primary's commit to the row on the replica, which reads from this port.
+measure_chain() {
+    local state p50 p99 question pace
+    follow "$replica_port" "$2"
+    # The first rows also wait until the chain is connected.
+    time_rows 20
+    for state in idle load; do
+        [ $state = idle ] || begin_load "CALL write_steadily() //"
+        time_rows "${delay_commits[$state]}"
+        [ $state = idle ] || end_load
+        record "$1.delay.$state.p50_ms" "$p50" "$1.delay.$state.p99_ms" "$p99" "$1.delay.$state.commits_per_second" "$pace" replica.question_ms "$question"
+        note "$1, $state: $p50 ms (p99 $p99), $pace commits a second"
+    done
+    check_source "$replica_port" "$2"
+    check_one_dump "$primary_port"
+    stop_following "$replica_port"
+}
+
+measure_delay_of_members() {
+    reset_primary
+    start_members
+    wait_for_members
+    measure_chain "$side" "${member_mysql[followers[0]]}"
+    check_members
+    end_members
+}
+
+# measure_delay_of_intermediate NAME SYNC_BINLOG FLUSH_LOG_AT_TRX_COMMIT
+measure_delay_of_intermediate() {
+    reset_primary
+    end_dumps "$intermediate_port"
+    sql_at "$intermediate_port" --execute="SET GLOBAL sync_binlog = $2, GLOBAL innodb_flush_log_at_trx_commit = $3"
+    follow "$intermediate_port" "$primary_port"
+    measure_chain "$1" "$intermediate_port"
+    check_source "$intermediate_port" "$primary_port"
+    # With the flush method of the tests' servers, InnoDB would never sync.
+    check_settings "delay: ${1//_/ }" "$intermediate_port" "sync_binlog=$2" "innodb_flush_log_at_trx_commit=$3" innodb_flush_method=O_DIRECT \
+        log_replica_updates=1
+    stop_following "$intermediate_port"
+}
+
+measure_delay() {
+    local run
+    say "Delay: direct, through three nodes, through an intermediate server"
     start_server intermediate "$intermediate_port" 3 --log-replica-updates
     intermediate_pid=$server_pid
-    local port
-    for port in "$replica_port" "$intermediate_port"; do
-        wait_for_process "$replica_pid" 60 "a server to answer" sql_at "$port" --execute="SELECT 1"
-        (echo "SET sql_log_bin = 0 //" && cat Benchmarks/workloads.sql) | sql_at "$port"
-    done
-}
-
-# follow PORT SOURCE_PORT: empties a server and makes it a replica.
-follow() {
-    sql_at "$1" --execute="STOP REPLICA // RESET REPLICA ALL // RESET BINARY LOGS AND GTIDS // SET sql_log_bin = 0 // TRUNCATE bench.delay // TRUNCATE bench.large //
-        CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = $2, SOURCE_USER = 'bench', SOURCE_AUTO_POSITION = 1,
-        GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1 // START REPLICA //" 2>>"$folder/replica.log"
-}
-
-# measure_delay CHAIN: measures from the primary's commit to the row on the replica; appends to delays and questions.
-measure_delay() {
-    local p50 p99 each
-    # The first rows also wait until the chain is connected.
-    read -r p50 p99 each < <("$folder/commit-delay" "$primary_port" "$replica_port" bench 20 "$next_row")
-    next_row=$((next_row + 20))
-    read -r p50 p99 each < <("$folder/commit-delay" "$primary_port" "$replica_port" bench "$commits" "$next_row")
-    next_row=$((next_row + commits))
-    delays["$1 idle_p50"]+=" $p50" delays["$1 idle_p99"]+=" $p99" questions+=("$each")
-    begin_load "CALL write_steadily() //"
-    read -r p50 p99 each < <("$folder/commit-delay" "$primary_port" "$replica_port" bench "$commits" "$next_row")
-    next_row=$((next_row + commits))
-    delays["$1 load_p50"]+=" $p50" delays["$1 load_p99"]+=" $p99"
-    end_load
-    note "$1: idle$(last_of "$1 idle_p50") ms (p99$(last_of "$1 idle_p99")), under load$(last_of "$1 load_p50") ms (p99$(last_of "$1 load_p99"))"
-}
-last_of() { printf ' %s' "${delays[$1]##* }"; }
-
-measure_delays() {
-    local run way what
-    declare -gA delays=()
-    questions=()
+    start_replica
+    prepare_replica "$intermediate_pid" "$intermediate_port"
+    check_settings "delay: replica" "$replica_port" sync_binlog=0 innodb_flush_log_at_trx_commit=0 sync_relay_log replica_parallel_workers
     for ((run = 1; run <= runs; run++)); do
         reset_primary
-        follow "$replica_port" "$primary_port"
-        measure_delay direct
-
-        reset_primary
-        start_members
-        wait_for_members
-        follow "$replica_port" "${member_mysql[(leader + 1) % 3]}"
-        measure_delay kingbus
-        sql_at "$replica_port" --execute="STOP REPLICA" 2>/dev/null
-        end_members
-
-        reset_primary
-        follow "$intermediate_port" "$primary_port"
-        follow "$replica_port" "$intermediate_port"
-        measure_delay intermediate
-        sql_at "$intermediate_port" --execute="STOP REPLICA" 2>/dev/null
+        measure_chain direct "$primary_port"
+        measure_delay_of_intermediate durable_intermediate 1 1
+        take_turns "$run" measure_delay_of_members
+        measure_delay_of_intermediate unsynced_intermediate 0 2
     done
-    local ratio verdict
-    for what in idle_p50 idle_p99 load_p50 load_p99; do
-        for way in direct kingbus intermediate; do
-            # shellcheck disable=SC2086 # a list
-            delays["$way $what"]=$(median ${delays["$way $what"]})
-        done
-        ratio=$(calculate "${delays["intermediate $what"]} / ${delays["kingbus $what"]}")
-        verdict=
-        [[ "$what" != *p50 ]] || verdict=$(awk "BEGIN { print \"2     \" ($ratio >= 2 ? \"met\" : \"missed\") }")
-        delay_rows+=("$(printf '%-22s %10.2f %14.2f %14.2f %8.2f   %s' "${what/_/, }" "${delays["direct $what"]}" "${delays["kingbus $what"]}" "${delays["intermediate $what"]}" "$ratio" "$verdict")")
-    done
-    local ways=()
-    for way in direct kingbus intermediate; do
-        ways+=("\"$way\":{\"idle_p50\":${delays["$way idle_p50"]},\"idle_p99\":${delays["$way idle_p99"]},\"load_p50\":${delays["$way load_p50"]},\"load_p99\":${delays["$way load_p99"]}}")
-    done
-    question=$(median "${questions[@]}")
-    objects+=("\"delay_milliseconds\":{$(IFS=, && echo "${ways[*]}"),\"question\":$question}")
+    end_process KILL "$intermediate_pid"
+    intermediate_pid=
 }
 
-print_delays() {
-    printf '\n%-22s %10s %14s %14s %8s   %s\n' "Delay, in ms" direct "three nodes" intermediate ratio aim
-    printf '%s\n' "${delay_rows[@]}"
+print_delay() {
+    local state key
+    for state in idle load; do
+        key=delay.$state
+        heading "Delay to a replica at a follower$([ $state = idle ] || echo ", under load")"
+        plain_row "a replica of the primary itself, ms" "direct.$key.p50_ms"
+        row "other: a durable intermediate server, ms" "$key.p50_ms" "durable_intermediate.$key.p50_ms"
+        row "  p99" "$key.p99_ms" "durable_intermediate.$key.p99_ms"
+        row "  commits a second" "$key.commits_per_second" "durable_intermediate.$key.commits_per_second"
+        row "other: an intermediate server that does not sync, ms" "$key.p50_ms" "unsynced_intermediate.$key.p50_ms"
+    done
     echo "
-From the primary's OK for a commit until the replica shows the row, with a commit every 20 ms; medians of $runs runs of $commits commits each.
-The replica is asked every 0.1 ms, and one question takes $question ms. It reads from a node that is not the leader. The intermediate server has
-log_replica_updates and MySQL's default durability; the primary and the replica do not sync. Under load: another client also commits 80 KB
-every 10 ms.
-Ratio: the intermediate server's delay divided by the nodes'."
+From the primary's OK until the replica shows the row, with a commit every 10 ms. The replica is asked every 0.1 ms, and one question takes
+$(figure "$(value replica.question_ms)") ms. Under load: another client also commits 80 KB every 10 ms. No connection has TLS."
 }

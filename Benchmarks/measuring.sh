@@ -4,6 +4,7 @@
 # shellcheck source-path=SCRIPTDIR source=../scripts/lib.sh
 . scripts/lib.sh
 progress=2
+c_libraries=() # options that the programs in C are linked with
 
 # read_options OPTION…: sets $runs and $large.
 read_options() {
@@ -71,7 +72,7 @@ prepare_programs() {
     local compiler program
     compiler=${CC:-$(command -v cc || command -v clang)} || fail "no C compiler in PATH" 69
     for program in "${@:2}"; do
-        "$compiler" -std=c11 -D_DEFAULT_SOURCE -O2 -Wall -Wextra -Werror -o "$folder/$program" "Benchmarks/$program.c"
+        "$compiler" -std=c11 -D_DEFAULT_SOURCE -O2 -Wall -Wextra -Werror -o "$folder/$program" "Benchmarks/$program.c" "${c_libraries[@]}"
     done
 }
 

@@ -4,6 +4,42 @@
 members=(n1 n2 n3)
 next_row=1 # the id of the next row in bench.delay
 
+# Sides: "today", and with --beside also "beside". Each is a kingbus-node that is measured.
+
+sides=(today)
+declare -A node_programs=()
+
+# take_turns RUN COMMAND…: runs the command for each side, with $side set. No side is always the first.
+take_turns() {
+    local index side
+    for index in "${!sides[@]}"; do
+        side=${sides[(index + $1 - 1) % ${#sides[@]}]}
+        "${@:2}"
+    done
+}
+
+# Ports
+
+# reserve_ports: chooses all ports from one block. The servers come and go, so a lock keeps other runs away from the block until this one ends.
+reserve_ports() {
+    local base port lock
+    for ((base = 16400; base < 17400; base += 20)); do
+        mkdir -p "/tmp/kingbus-bench-ports.$base"
+        exec {lock}<"/tmp/kingbus-bench-ports.$base"
+        if flock --nonblock "$lock"; then
+            for ((port = base; port < base + 20; port++)); do [ "$(free_port $port)" -eq $port ] || break; done
+            [ $port -lt $((base + 20)) ] || break
+        fi
+        exec {lock}<&-
+    done
+    [ $base -lt 17400 ] || fail "there are no free ports from 16400 to 17399"
+    primary_port=$base replica_port=$((base + 1)) intermediate_port=$((base + 2))
+    node_port=$((base + 3)) admin_port=$((base + 4)) peer_port=$((base + 5))
+    member_mysql=($((base + 6)) $((base + 7)) $((base + 8)))
+    member_admin=($((base + 9)) $((base + 10)) $((base + 11)))
+    member_peer=($((base + 12)) $((base + 13)) $((base + 14)))
+}
+
 # Processes. Each is a child that nobody has waited for yet, so its id cannot belong to another process.
 
 primary_pid='' replica_pid='' intermediate_pid='' load_pid='' node_pid='' member_pids=()
@@ -35,7 +71,7 @@ pause() { read -r -t "$1" -u "$silence" _ || true; }
 # seconds_between START END: two values of EPOCHREALTIME.
 seconds_between() { calculate "$2 - $1"; }
 
-# The primary
+# MySQL servers
 
 # sql_at PORT OPTION…
 sql_at() {
@@ -55,12 +91,74 @@ start_server() {
 }
 
 start_primary() {
-    primary_port=$(free_port 14306)
     start_server primary "$primary_port" 1 --sync-binlog=0 --innodb-flush-log-at-trx-commit=0 --innodb-buffer-pool-size=512M
     primary_pid=$server_pid
     wait_for_process "$primary_pid" 60 "the primary to answer" sql --execute="SELECT 1"
     # mysqlbinlog, the node and null-reader share one account. It has no password, so that its login needs no key exchange.
     sql <Benchmarks/workloads.sql
+    check_settings primary "$primary_port" version sync_binlog=0 innodb_flush_log_at_trx_commit=0
+}
+
+# prepare_replica PID PORT: waits for a server, and gives it the primary's tables.
+prepare_replica() {
+    wait_for_process "$1" 60 "a server to answer" sql_at "$2" --execute="SELECT 1"
+    (echo "SET sql_log_bin = 0 //" && cat Benchmarks/workloads.sql) | sql_at "$2"
+}
+
+# start_replica: starts the replica, unless it runs already.
+start_replica() {
+    [ -z "$replica_pid" ] || return 0
+    start_server replica "$replica_port" 2 --sync-binlog=0 --innodb-flush-log-at-trx-commit=0
+    replica_pid=$server_pid
+    prepare_replica "$replica_pid" "$replica_port"
+}
+
+# follow PORT SOURCE_PORT: empties a server and makes it a replica. MySQL 9.7 would use TLS by default, and the nodes here do not.
+follow() {
+    sql_at "$1" --execute="RESET REPLICA ALL // RESET BINARY LOGS AND GTIDS // SET sql_log_bin = 0 // TRUNCATE bench.delay // TRUNCATE bench.large //
+        CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = $2, SOURCE_USER = 'bench', SOURCE_AUTO_POSITION = 1,
+        SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1 // START REPLICA //" 2>>"$folder/replica.log"
+}
+
+# stop_following PORT
+stop_following() { sql_at "$1" --execute="STOP REPLICA" 2>>"$folder/replica.log"; }
+
+# end_dumps PORT: ends the dumps of readers that have left. MySQL notices that only when it sends the next event.
+end_dumps() {
+    local id
+    for id in $(sql_at "$1" --execute="SELECT id FROM performance_schema.processlist WHERE command LIKE 'Binlog Dump%'"); do
+        echo "KILL $id //"
+    done | sql_at "$1" --force 2>/dev/null || true
+}
+
+# What a result says about a server is read from that server.
+
+# check_settings NAME PORT VARIABLE[=VALUE]…: records the variables of a MySQL server, and fails if one does not have its value.
+check_settings() {
+    local wanted variables=("${@:3}") columns values index=0 found=''
+    printf -v columns ', @@GLOBAL.%s' "${variables[@]%=*}"
+    read -r -a values < <(sql_at "$2" --execute="SELECT ${columns#,}")
+    for wanted in "${variables[@]}"; do
+        [[ $wanted != *=* || ${wanted#*=} == "${values[index]}" ]] || fail "$1: ${wanted%=*} is ${values[index]}, not ${wanted#*=}"
+        found+="${found:+, }${wanted%=*}=${values[index]}"
+        index=$((index + 1))
+    done
+    record_setting "$1" "$found"
+}
+
+# check_one_dump PORT: fails unless a MySQL server has exactly one reader of its binlog, without TLS.
+check_one_dump() {
+    local found
+    found=$(sql_at "$1" --execute="SELECT GROUP_CONCAT(connection_type) FROM performance_schema.threads WHERE processlist_command LIKE 'Binlog Dump%'")
+    [ "$found" = TCP/IP ] || fail "the server at port $1 should have one reader without TLS, but has: $found"
+}
+
+# check_source PORT SOURCE_PORT: fails unless a replica reads from this port, without TLS.
+check_source() {
+    local found
+    found=$(sql_at "$1" --execute="SELECT CONCAT_WS(' ', port, ssl_allowed, service_state)
+        FROM performance_schema.replication_connection_configuration JOIN performance_schema.replication_connection_status USING (channel_name)")
+    [ "$found" = "$2 NO ON" ] || fail "the replica at port $1 should read from port $2 without TLS; its port, TLS and state are: $found"
 }
 
 # write_workload SQL: empties the primary's binlog and runs the statements.
@@ -74,8 +172,18 @@ write_workload() {
     sync --file-system "$folder"
 }
 
+# write_events large|small: the workloads that are stored and served.
+write_events() {
+    if [ "$1" = large ]; then write_workload "CALL write_large(3660) //"; else write_workload "CALL write_small(8200) //"; fi
+    record "primary.$1.bytes" "$binlog_bytes"
+}
+
+# title_of large|small
+title_of() { printf '%.0f MB of %s events' "$(calculate "$(value "primary.$1.bytes") / 1e6")" "$1"; }
+
 # reset_primary: removes all transactions, so that a new chain of servers can begin.
 reset_primary() {
+    end_dumps "$primary_port"
     sql --execute="SET sql_log_bin = 0 // TRUNCATE bench.delay // TRUNCATE bench.large // TRUNCATE bench.small // RESET BINARY LOGS AND GTIDS"
     executed=
 }
@@ -121,7 +229,7 @@ status() {
 pull_by_node() {
     local start end begun answer
     start=$EPOCHREALTIME end=$((SECONDS + 300))
-    "$programs/kingbus-node" --name bench --data-dir "$folder/node" --min-free 1GiB --replica-user bench \
+    "${node_programs[$side]}" --name bench --data-dir "$folder/node" --min-free 1GiB --replica-user bench \
         --upstream "mysql://bench@127.0.0.1:$primary_port?ssl-mode=disabled" --mysql-listen "127.0.0.1:$node_port" \
         --admin-listen "127.0.0.1:$admin_port" --peer-listen "127.0.0.1:$peer_port" </dev/null >"$folder/kingbus-node.log" 2>&1 &
     node_pid=$!
@@ -158,28 +266,21 @@ end_node() {
 
 # start_members: starts three empty nodes that form a cluster.
 start_members() {
-    local index base=$((node_port + 10)) list=''
+    local index list=''
     [ -f "$folder/secret" ] || (umask 077 && od -An -tx1 -N32 /dev/urandom | tr -d ' \n' >"$folder/secret")
-    member_mysql=() member_admin=() member_pids=()
+    for index in "${!members[@]}"; do list+=${list:+,}${members[index]}=127.0.0.1:${member_peer[index]}; done
     for index in "${!members[@]}"; do
-        member_mysql+=("$(free_port $((base + 10 * index)))")
-        member_admin+=("$(free_port $((base + 10 * index + 400)))")
-        list+=${list:+,}${members[index]}=127.0.0.1:$(free_port $((base + 10 * index + 600)))
-    done
-    for index in "${!members[@]}"; do
-        local pairs peer
-        IFS=, read -r -a pairs <<<"$list"
-        peer=${pairs[index]#*=}
-        "$programs/kingbus-node" --name "${members[index]}" --data-dir "$folder/${members[index]}" --min-free 1GiB --replica-user bench \
+        "${node_programs[$side]}" --name "${members[index]}" --data-dir "$folder/${members[index]}" --min-free 1GiB --replica-user bench \
             --initial-cluster "$list" --secret-file "$folder/secret" \
             --upstream "mysql://bench@127.0.0.1:$primary_port?ssl-mode=disabled" --mysql-listen "127.0.0.1:${member_mysql[index]}" \
-            --admin-listen "127.0.0.1:${member_admin[index]}" --peer-listen "$peer" </dev/null >"$folder/${members[index]}.log" 2>&1 &
+            --admin-listen "127.0.0.1:${member_admin[index]}" --peer-listen "127.0.0.1:${member_peer[index]}" \
+            </dev/null >"$folder/${members[index]}.log" 2>&1 &
         member_pids+=($!)
     done
 }
 
-# wait_for_members: waits until the leader has all of the primary's transactions, which are then durable on a majority. Sets held to that time, and
-# leader to the leader's place in members.
+# wait_for_members: waits until the leader has all of the primary's transactions, which are then durable on a majority. Sets held to that time,
+# leader and followers to places in members, and term.
 wait_for_members() {
     local end=$((SECONDS + 300)) index answer
     leader=
@@ -196,10 +297,22 @@ wait_for_members() {
         pause 0.01
     done
     held=$EPOCHREALTIME
+    followers=($(((leader + 1) % 3)) $(((leader + 2) % 3)))
+    [[ $answer =~ \"term\":([0-9]+) ]] || fail "the leader reports no term: $answer"
+    term=${BASH_REMATCH[1]}
     # Replicas can connect only some time later.
-    until greets_at "${member_mysql[leader]}"; do
-        [ "$SECONDS" -lt "$end" ] || fail "${members[leader]} takes no replicas"
-        pause 0.01
+    for index in "${!members[@]}"; do
+        wait_for_process "${member_pids[index]}" 30 "${members[index]} to let clients in" greets_at "${member_mysql[index]}"
+    done
+}
+
+# check_members: fails unless all three nodes are voters and still have the leader and the term that wait_for_members has found.
+check_members() {
+    local index answer
+    for index in "${!members[@]}"; do
+        status "${member_admin[index]}"
+        [[ $answer == *"\"leader\":\"${members[leader]}\""* && $answer =~ \"term\":${term}[,}] && $answer != *'"learner"'* ]] ||
+            fail "the cluster has changed during a measurement; ${members[index]} reports: $answer"
     done
 }
 
