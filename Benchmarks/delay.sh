@@ -77,7 +77,7 @@ print_delay() {
         plain_row "a replica of the primary itself, ms" "direct.$key.p50_ms"
         row "other: a durable intermediate server, ms" "$key.p50_ms" "durable_intermediate.$key.p50_ms"
         row "  p99" "$key.p99_ms" "durable_intermediate.$key.p99_ms"
-        row "  commits a second" "$key.commits_per_second" "durable_intermediate.$key.commits_per_second"
+        pace_row "$key.commits_per_second" "durable_intermediate.$key.commits_per_second"
         row "other: an intermediate server that does not sync, ms" "$key.p50_ms" "unsynced_intermediate.$key.p50_ms"
     done
     echo "

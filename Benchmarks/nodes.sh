@@ -53,9 +53,7 @@ end_process() {
 
 end_processes() {
     local pid
-    for pid in "$node_pid" "${member_pids[@]}" "$load_pid" "$replica_pid" "$intermediate_pid" "$primary_pid"; do
-        end_process KILL "$pid"
-    done
+    for pid in $(jobs -pr); do end_process KILL "$pid"; done
 }
 
 # greets_at PORT: whether a MySQL server or a node lets clients in; a node opens its port earlier. The fifth byte is the protocol's version, 10.
@@ -81,7 +79,7 @@ sql_at() {
 }
 sql() { sql_at "$primary_port" "$@"; }
 
-# start_server NAME PORT ID OPTION…: sets server_pid. The caller must store it at once, or clean_up will not end the server.
+# start_server NAME PORT ID OPTION…: sets server_pid.
 start_server() {
     local server=$1 port=$2 id=$3
     shift 3
@@ -90,8 +88,9 @@ start_server() {
     server_pid=$!
 }
 
+# start_primary NAME
 start_primary() {
-    start_server primary "$primary_port" 1 --sync-binlog=0 --innodb-flush-log-at-trx-commit=0 --innodb-buffer-pool-size=512M
+    start_server "$1" "$primary_port" 1 --sync-binlog=0 --innodb-flush-log-at-trx-commit=0 --innodb-buffer-pool-size=512M
     primary_pid=$server_pid
     wait_for_process "$primary_pid" 60 "the primary to answer" sql --execute="SELECT 1"
     # mysqlbinlog, the node and null-reader share one account. It has no password, so that its login needs no key exchange.
@@ -153,12 +152,12 @@ check_one_dump() {
     [ "$found" = TCP/IP ] || fail "the server at port $1 should have one reader without TLS, but has: $found"
 }
 
-# check_source PORT SOURCE_PORT: fails unless a replica reads from this port, without TLS.
+# check_source PORT SOURCE_PORT: fails unless a replica reads from this port without TLS, and applies what it reads.
 check_source() {
     local found
-    found=$(sql_at "$1" --execute="SELECT CONCAT_WS(' ', port, ssl_allowed, service_state)
-        FROM performance_schema.replication_connection_configuration JOIN performance_schema.replication_connection_status USING (channel_name)")
-    [ "$found" = "$2 NO ON" ] || fail "the replica at port $1 should read from port $2 without TLS; its port, TLS and state are: $found"
+    found=$(sql_at "$1" --database=performance_schema --execute="SELECT CONCAT_WS(' ', port, ssl_allowed, receiver.service_state, applier.service_state)
+        FROM replication_connection_configuration, replication_connection_status AS receiver, replication_applier_status AS applier")
+    [ "$found" = "$2 NO ON ON" ] || fail "the replica at port $1 should read from port $2 without TLS; its port, TLS and threads are: $found"
 }
 
 # write_workload SQL: empties the primary's binlog and runs the statements.
@@ -229,9 +228,9 @@ status() {
 pull_by_node() {
     local start end begun answer
     start=$EPOCHREALTIME end=$((SECONDS + 300))
-    "${node_programs[$side]}" --name bench --data-dir "$folder/node" --min-free 1GiB --replica-user bench \
+    "${node_programs[$side]}" --name bench --data-dir "$folder/$side-node" --min-free 1GiB --replica-user bench \
         --upstream "mysql://bench@127.0.0.1:$primary_port?ssl-mode=disabled" --mysql-listen "127.0.0.1:$node_port" \
-        --admin-listen "127.0.0.1:$admin_port" --peer-listen "127.0.0.1:$peer_port" </dev/null >"$folder/kingbus-node.log" 2>&1 &
+        --admin-listen "127.0.0.1:$admin_port" --peer-listen "127.0.0.1:$peer_port" </dev/null >"$folder/$side-node.log" 2>&1 &
     node_pid=$!
     while true; do
         status 2>/dev/null || true
@@ -242,7 +241,7 @@ pull_by_node() {
     done
     end=$EPOCHREALTIME
     seconds=$(seconds_between "$start" "$end")
-    begun=$(awk '/dump begins/ { print $1; exit }' "$folder/kingbus-node.log")
+    begun=$(awk '/dump begins/ { print $1; exit }' "$folder/$side-node.log")
     dump_seconds=$(seconds_between "$(date --date="$begun" +%s.%N)" "$end")
     wait_for_process "$node_pid" 30 "the node to let clients in" greets_at "$node_port"
 }
@@ -259,7 +258,7 @@ node_memory() {
 end_node() {
     end_process TERM "$node_pid"
     node_pid=
-    put_away "$folder/node"
+    put_away "$folder/$side-node"
 }
 
 # Three nodes
@@ -270,11 +269,13 @@ start_members() {
     [ -f "$folder/secret" ] || (umask 077 && od -An -tx1 -N32 /dev/urandom | tr -d ' \n' >"$folder/secret")
     for index in "${!members[@]}"; do list+=${list:+,}${members[index]}=127.0.0.1:${member_peer[index]}; done
     for index in "${!members[@]}"; do
-        "${node_programs[$side]}" --name "${members[index]}" --data-dir "$folder/${members[index]}" --min-free 1GiB --replica-user bench \
+        # Otherwise wait_for_members could read the log of the previous cluster, before the new process has opened it.
+        : >"$folder/$side-${members[index]}.log"
+        "${node_programs[$side]}" --name "${members[index]}" --data-dir "$folder/$side-${members[index]}" --min-free 1GiB --replica-user bench \
             --initial-cluster "$list" --secret-file "$folder/secret" \
             --upstream "mysql://bench@127.0.0.1:$primary_port?ssl-mode=disabled" --mysql-listen "127.0.0.1:${member_mysql[index]}" \
             --admin-listen "127.0.0.1:${member_admin[index]}" --peer-listen "127.0.0.1:${member_peer[index]}" \
-            </dev/null >"$folder/${members[index]}.log" 2>&1 &
+            </dev/null >"$folder/$side-${members[index]}.log" 2>&1 &
         member_pids+=($!)
     done
 }
@@ -287,7 +288,7 @@ wait_for_members() {
     until [ -n "$leader" ]; do
         for index in "${!members[@]}"; do
             kill -0 "${member_pids[index]}" 2>/dev/null || fail "${members[index]} has ended"
-            ! grep -q 'dump begins' "$folder/${members[index]}.log" || leader=$index
+            ! grep -q 'dump begins' "$folder/$side-${members[index]}.log" || leader=$index
         done
         pause 0.05
     done
@@ -322,7 +323,7 @@ pull_by_members() {
     start_members
     wait_for_members
     seconds=$(seconds_between "$start" "$held")
-    begun=$(awk '/dump begins/ { print $1; exit }' "$folder/${members[leader]}.log")
+    begun=$(awk '/dump begins/ { print $1; exit }' "$folder/$side-${members[leader]}.log")
     dump_seconds=$(seconds_between "$(date --date="$begun" +%s.%N)" "$held")
 }
 
@@ -330,5 +331,5 @@ end_members() {
     local index
     for index in "${!members[@]}"; do end_process TERM "${member_pids[index]}"; done
     member_pids=()
-    for index in "${!members[@]}"; do put_away "$folder/${members[index]}"; done
+    for index in "${!members[@]}"; do put_away "$folder/$side-${members[index]}"; done
 }

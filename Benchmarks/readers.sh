@@ -109,7 +109,7 @@ print_readers() {
         key=waiting.$waiting_readers.$transport
         row "$waiting_readers readers ${words[$transport]}: processor time for a commit, ms" "$key.processor_ms" "primary.$key.processor_ms"
         row "  from INSERT until the last reader has the row, ms" "$key.p50_ms" "primary.$key.p50_ms"
-        row "  commits a second" "$key.commits_per_second" "primary.$key.commits_per_second"
+        pace_row "$key.commits_per_second" "primary.$key.commits_per_second"
     done
     row "largest memory, MiB" waiting.memory_mib
     heading "One reader with a backlog. Other: the primary"

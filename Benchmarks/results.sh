@@ -3,7 +3,7 @@
 # A key begins with what was measured: "today" and "beside" are the two kingbus-nodes, and other words name MySQL or a plain program.
 # shellcheck shell=bash
 
-declare -A samples=() settings=()
+declare -A samples=() turn_samples=() settings=()
 setting_names=() aim_rows=() aim_objects=()
 worse_rows=0
 
@@ -16,6 +16,20 @@ record() {
     done
 }
 
+# record_turn KEY VALUE [KEY VALUE]…, end_turns: for a run that has several turns. Its value is their median.
+record_turn() {
+    while [ $# -gt 0 ]; do
+        turn_samples[$1]+=" $2"
+        shift 2
+    done
+}
+end_turns() {
+    local key
+    # shellcheck disable=SC2086 # a list
+    for key in "${!turn_samples[@]}"; do record "$key" "$(median ${turn_samples[$key]})"; done
+    turn_samples=()
+}
+
 # record_setting NAME TEXT
 record_setting() {
     [ -n "${settings[$1]:-}" ] || setting_names+=("$1")
@@ -25,6 +39,9 @@ record_setting() {
 # value KEY: prints the median; nothing if the key was not measured.
 # shellcheck disable=SC2086 # a list
 value() { [ -z "${samples[$1]:-}" ] || median ${samples[$1]}; }
+
+# latest KEY: prints the value of the last run.
+latest() { figure "${samples[$1]##* }"; }
 
 # highest KEY…: prints the highest value of all runs; nothing if no key was measured.
 highest() {
@@ -36,7 +53,7 @@ highest() {
 ratio() { [ -z "${samples[$1]:-}" ] || [ -z "${samples[$2]:-}" ] || awk "BEGIN { by = $(value "$2"); if (by > 0) printf \"%.4f\", $(value "$1") / by }"; }
 
 # figure NUMBER: prints it with three significant digits or more; nothing for no number.
-figure() { [ -z "$1" ] || awk "BEGIN { printf ($1 >= 100 ? \"%.0f\" : $1 >= 10 ? \"%.1f\" : $1 >= 1 ? \"%.2f\" : \"%.3f\"), $1 }"; }
+figure() { [ -z "$1" ] || awk "BEGIN { printf ($1 >= 100 || \"$1\" !~ /[.]/ ? \"%.0f\" : $1 >= 10 ? \"%.1f\" : $1 >= 1 ? \"%.2f\" : \"%.3f\"), $1 }"; }
 
 holds() { awk "BEGIN { exit !($1) }"; }
 verdict() { if holds "$1"; then echo met; else echo missed; fi; }
@@ -61,13 +78,16 @@ row() {
         to_other=$(ratio "$other" "$own") to_old=$(ratio "$old" "$own") worse=$old better=$own
     fi
     [ -z "${4:-}" ] || remark="aim $4: $(verdict "$to_other >= $4")"
-    if [ -n "$to_old" ] && holds "$to_old < 0.9" && all_below "$worse" "$better"; then
+    if [ -n "$to_old" ] && has_enough_runs "$own" && holds "$to_old < 0.9" && all_below "$worse" "$better"; then
         remark+="${remark:+; }WORSE"
         worse_rows=$((worse_rows + 1))
     fi
     print_columns "$1" "$(figure "$(value "$other")")" "$(figure "$(value "$own")")" "$(figure "$to_other")" \
         "$(figure "$(value "$old")")" "$(figure "$to_old")" "$remark"
 }
+
+# has_enough_runs KEY: with fewer than three runs, chance alone would mark many rows as worse.
+has_enough_runs() { [ "$(wc -w <<<"${samples[$1]}")" -ge 3 ]; }
 
 # all_below KEY KEY: whether each value of the first key is lower than each of the second.
 all_below() {
@@ -76,13 +96,26 @@ all_below() {
     for sample in ${samples[$2]}; do holds "$sample > $limit" || return 1; done
 }
 
+# pace_row KEY OTHER_KEY: a row for commits that should have the same pace on all sides, with a warning if they did not.
+pace_row() {
+    local other difference
+    row "  commits a second" "$@"
+    for other in "$2" "beside.$1"; do
+        difference=$(ratio "today.$1" "$other")
+        [ -n "$difference" ] || continue
+        holds "$difference > 0.9 && $difference < 1.1" || echo "  The pace of ${other%%.*} differs, so this is not the same work. Is the machine busy?"
+    done
+}
+
 # plain_row TITLE KEY: prints a value that no node has a part in.
 plain_row() { print_columns "$1" "$(figure "$(value "$2")")" '' '' '' '' ''; }
 
 print_legend() {
     echo "
-Medians of $runs runs. All programs share one disk and $(nproc) processors. A ratio compares the node with the column before the ratio, or the first
-ratio with \"other\"; above 1 the node is better.${beside:+ WORSE: the ratio to the node beside is below 0.9, and no run was as good as its worst run.}"
+Medians of $runs runs. All programs share one disk and $(nproc) processors. The first ratio compares the node with \"other\"; above 1 the
+node is better."
+    [ -z "$beside" ] || echo "The second ratio compares it with the node beside. WORSE: this ratio is below 0.9, and each of at least
+three runs was worse than all runs of the node beside."
 }
 
 print_settings() {
