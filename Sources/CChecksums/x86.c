@@ -5,6 +5,8 @@
 // bits ahead side by side, which hides the multiplication's latency; in the end they fold into one, and that one is the message's
 // equivalent in sixteen bytes, whose CRC the ordinary way finishes.
 //
+// With VPCLMULQDQ and AVX-512, long runs are folded in sixteen such lanes, 2048 bits ahead.
+//
 // Bits are reflected: bit i of a loaded register is the coefficient of x^(127-i), so its low half L and its high half H make
 // A = L * x^64 + H, and A * x^n = L * x^(n+64) + H * x^n. A product of two reflected 64-bit values, read as a reflected register,
 // is one power of x too high; the constants are therefore x^(n+63) and x^(n-1), modulo P.
@@ -17,13 +19,15 @@
 #include <string.h>
 
 #define HARDWARE __attribute__((target("pclmul,sse4.2")))
+#define WIDE_HARDWARE __attribute__((target("pclmul,sse4.2,avx512f,vpclmulqdq")))
 
 typedef struct {
     // Low half: what multiplies L; high half: what multiplies H.
-    uint64_t by_128[2], by_512[2];
+    uint64_t by_128[2], by_512[2], by_2048[2];
 } folding_constants;
 
 static folding_constants ieee, castagnoli;
+static bool has_wide_registers;
 
 // x^exponent modulo the polynomial, reflected into 64 bits: x^d is bit 63 - d.
 static uint64_t power_of_x(uint32_t polynomial, int exponent) {
@@ -37,12 +41,22 @@ static void fill(folding_constants *constants, uint32_t polynomial) {
     constants->by_128[1] = power_of_x(polynomial, 128 - 1);
     constants->by_512[0] = power_of_x(polynomial, 512 + 63);
     constants->by_512[1] = power_of_x(polynomial, 512 - 1);
+    constants->by_2048[0] = power_of_x(polynomial, 2048 + 63);
+    constants->by_2048[1] = power_of_x(polynomial, 2048 - 1);
+}
+
+// Whether the processor has AVX-512 and VPCLMULQDQ, and the system saves their registers (bits 1, 2 and 5 to 7 of XCR0).
+__attribute__((target("xsave"))) static bool finds_wide_registers(void) {
+    unsigned int eax, ebx, ecx, edx;
+    if (!__get_cpuid(1, &eax, &ebx, &ecx, &edx) || !(ecx & bit_OSXSAVE) || (_xgetbv(0) & 0xe6) != 0xe6) return false;
+    return __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) && (ebx & bit_AVX512F) && (ecx & bit_VPCLMULQDQ);
 }
 
 bool kingbus_x86_prepare(void) {
     unsigned int eax, ebx, ecx, edx;
     if (!__get_cpuid(1, &eax, &ebx, &ecx, &edx)) return false;
     if (!(ecx & bit_PCLMUL) || !(ecx & bit_SSE4_2)) return false;
+    has_wide_registers = finds_wide_registers();
     fill(&ieee, KINGBUS_IEEE);
     fill(&castagnoli, KINGBUS_CASTAGNOLI);
     return true;
@@ -56,13 +70,42 @@ HARDWARE static inline __m128i fold(__m128i ahead, __m128i constants, __m128i on
     return _mm_xor_si128(onto, _mm_xor_si128(low, high));
 }
 
+WIDE_HARDWARE static inline __m512i fold_wide(__m512i ahead, __m512i constants, __m512i onto) {
+    __m512i low = _mm512_clmulepi64_epi128(ahead, constants, 0x00);
+    __m512i high = _mm512_clmulepi64_epi128(ahead, constants, 0x11);
+    return _mm512_ternarylogic_epi64(low, high, onto, 0x96);  // the exclusive or of all three
+}
+
+// Replaces `length` bytes, a multiple of 256 and not 0, by sixteen. `first` stands for the first sixteen of them.
+WIDE_HARDWARE static __m128i fold_long(const folding_constants *constants, __m128i first, const uint8_t *bytes, size_t length) {
+    const __m128i by_128 = load((const uint8_t *)constants->by_128);
+    const __m512i by_512 = _mm512_broadcast_i32x4(load((const uint8_t *)constants->by_512));
+    const __m512i by_2048 = _mm512_broadcast_i32x4(load((const uint8_t *)constants->by_2048));
+    __m512i a = _mm512_inserti32x4(_mm512_loadu_si512(bytes), first, 0), b = _mm512_loadu_si512(bytes + 64);
+    __m512i c = _mm512_loadu_si512(bytes + 128), d = _mm512_loadu_si512(bytes + 192);
+    for (size_t done = 256; done < length; done += 256) {
+        a = fold_wide(a, by_2048, _mm512_loadu_si512(bytes + done));
+        b = fold_wide(b, by_2048, _mm512_loadu_si512(bytes + done + 64));
+        c = fold_wide(c, by_2048, _mm512_loadu_si512(bytes + done + 128));
+        d = fold_wide(d, by_2048, _mm512_loadu_si512(bytes + done + 192));
+    }
+    a = fold_wide(fold_wide(fold_wide(a, by_512, b), by_512, c), by_512, d);
+    __m128i folded = fold(_mm512_castsi512_si128(a), by_128, _mm512_extracti32x4_epi32(a, 1));
+    return fold(fold(folded, by_128, _mm512_extracti32x4_epi32(a, 2)), by_128, _mm512_extracti32x4_epi32(a, 3));
+}
+
 // Replaces the largest multiple of sixteen bytes in `length` (at least sixteen) by the sixteen bytes of the answer.
 HARDWARE static inline __m128i fold_all(
     const folding_constants *constants, uint32_t state, const uint8_t *bytes, size_t length
 ) {
     const __m128i by_128 = load((const uint8_t *)constants->by_128);
     __m128i folded = _mm_xor_si128(load(bytes), _mm_cvtsi32_si128((int)state));
-    bytes += 16, length -= 16;
+    size_t done = 16;
+    if (length >= 2048 && has_wide_registers) {  // the processor takes a while to start their units
+        done = length & ~(size_t)255;
+        folded = fold_long(constants, folded, bytes, done);
+    }
+    bytes += done, length -= done;
     if (length >= 112) {  // four registers pay from 128 bytes on
         const __m128i by_512 = load((const uint8_t *)constants->by_512);
         __m128i a = folded, b = load(bytes), c = load(bytes + 16), d = load(bytes + 32);

@@ -23,9 +23,9 @@ import TestSupport
     @Test("the fast paths agree with the tables at every length and alignment", arguments: 0..<16)
     func everyLength(alignment: Int) {
         var generator = SeededGenerator(seed: UInt64(alignment))
-        let bytes = generator.bytes(2100)
+        let bytes = generator.bytes(9100)
         bytes.withUnsafeBytes { buffer in
-            for length in Array(0...600) + [1023, 1024, 1025, 2047, 2048] {
+            for length in Array(0...600) + [1023, 1024, 1025, 2047, 2048, 2049, 2064, 2175, 2303, 2304, 4096, 9001] {
                 let start = buffer.baseAddress! + alignment
                 let seed = UInt32(truncatingIfNeeded: generator.next())
                 #expect(kingbus_crc32(seed, start, length) == kingbus_crc32_portable(seed, start, length), "\(length) bytes")
