@@ -41,7 +41,8 @@ package final class CommittedLog: Sendable {
 
     private struct Shared {
         var snapshot: Snapshot
-        var wakes: [ObjectIdentifier: Wake] = [:]
+        /// An array, so that a commit can take it out of the lock without an allocation.
+        var readers: [(id: ObjectIdentifier, wake: Wake)] = []
     }
 
     private let shared: Mutex<Shared>
@@ -62,26 +63,29 @@ package final class CommittedLog: Sendable {
 
     /// Changes the snapshot in place. If the visible index has increased, all readers are woken once.
     func update(_ body: (inout Snapshot) throws -> Void) rethrows {
-        let wakes = try shared.withLock { shared -> [Wake] in
+        let readers = try shared.withLock { shared -> [(id: ObjectIdentifier, wake: Wake)]? in
             let before = shared.snapshot.visibleIndex
             try body(&shared.snapshot)
             let now = shared.snapshot.visibleIndex
             precondition(now >= before, "what readers may see never shrinks")
-            guard now > before else { return [] }
+            guard now > before else { return nil }
             visible.store(now, ordering: .releasing)
-            return Array(shared.wakes.values)
+            return shared.readers.isEmpty ? nil : shared.readers
         }
-        for wake in wakes { wake() }
+        readers?.forEach { $0.wake() }
     }
 
     /// The number of readers that are woken when there are new entries.
-    var readerCount: Int { shared.withLock { $0.wakes.count } }
+    var readerCount: Int { shared.withLock { $0.readers.count } }
 
+    /// Call this once for a reader. Each commit pays for each reader, so connections that share a thread should subscribe as one.
     package func subscribe(_ reader: AnyObject, wake: @escaping Wake) {
-        shared.withLock { $0.wakes[ObjectIdentifier(reader)] = wake }
+        let id = ObjectIdentifier(reader)
+        shared.withLock { $0.readers.append((id, wake)) }
     }
 
     package func unsubscribe(_ reader: AnyObject) {
-        shared.withLock { _ = $0.wakes.removeValue(forKey: ObjectIdentifier(reader)) }
+        let id = ObjectIdentifier(reader)
+        shared.withLock { $0.readers.removeAll { $0.id == id } }
     }
 }

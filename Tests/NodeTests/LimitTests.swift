@@ -32,6 +32,7 @@ import Testing
             "connections of one user there": [],
             "readers with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
             "TLS connections with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
+            "readers that read ahead in blocks of up to 2 MiB": ["NodeServing/Dump/ReadAhead maxDumps"],
             "bytes that wait in the kernel for one reader": ["NodeServing/Connection/MySQLPort maxUnsentBytes"],
             "time to log in there": ["NodeServing/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],

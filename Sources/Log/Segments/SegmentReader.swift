@@ -12,12 +12,14 @@ import Common
 /// A new leader may replace the bytes of entries above the limit at any time. If such bytes were read ahead, they are read again before the
 /// limit moves past them.
 public struct SegmentReader: ~Copyable {
-    /// Bytes read at a time, and the largest piece that ``withPayload(atLeast:_:)`` can hand over.
+    /// Bytes read at a time, and the largest piece that ``withPayload(atLeast:_:)`` can be asked for.
     public static let bufferBytes = 256 << 10
 
     public let segment: Segment
     /// Empty before the first read, and after ``releaseBuffer()``.
     private var buffer = UnsafeMutableRawBufferPointer(start: nil, count: 0)
+    /// Entries that the reader takes from memory. While there is a block, the buffered bytes are its bytes.
+    private var block: EntryBlock?
     /// The buffered bytes that were not consumed are `buffer[start..<end]`. In the file they begin at `offset`.
     private var start = 0
     private var end = 0
@@ -63,7 +65,8 @@ public struct SegmentReader: ~Copyable {
         trailerRemaining = 0
         if let expectedIndex {
             if expectedIndex > limit { return nil }
-            if expectedIndex > limitAtFill { forgetBuffer() }
+            if let block, expectedIndex < block.end.index { return enter(expectedIndex, of: block) }
+            if block != nil || expectedIndex > limitAtFill { forgetBuffer() }
         }
         self.limit = limit
         guard bytesLeft > 0 else { return nil }
@@ -93,6 +96,37 @@ public struct SegmentReader: ~Copyable {
         verifiedChecksum = 0
         skip(UInt64(parsed.byteCount))
         return header
+    }
+
+    /// Where the next entry begins, if ``nextEntry(through:)`` would look for it in the file.
+    ///
+    /// - Returns: nil if the entry is in the reader's block, above `limit` or not in this segment, or if its index is not known.
+    package func placeToRead(through limit: UInt64) -> EntryBlock.Place? {
+        guard let expectedIndex, expectedIndex <= limit, expectedIndex >= block?.end.index ?? 0 else { return nil }
+        let next = offset + payloadRemaining + trailerRemaining
+        return next < segment.byteCount ? EntryBlock.Place(index: expectedIndex, offset: next) : nil
+    }
+
+    /// Takes the next entries from a block, if it has the next one, and skips the rest of the current one's payload. After the block's end or
+    /// ``releaseBuffer()``, the reader continues in the file.
+    package mutating func use(_ block: EntryBlock) {
+        guard let place = placeToRead(through: .max), block.contains(place) else { return }
+        (offset, payloadRemaining, trailerRemaining) = (place.offset, 0, 0)
+        self.block = block
+        start = Int(offset - block.first.offset)
+        end = Int(block.end.offset - block.first.offset)
+    }
+
+    private mutating func enter(_ index: UInt64, of block: EntryBlock) -> EntryHeader {
+        let entry = block.entries[Int(index - block.first.index)]
+        entryOffset = offset
+        header = entry.header
+        expectedIndex = index + 1
+        payloadRemaining = entry.header.payloadLength
+        trailerRemaining = UInt64(entry.trailerByteCount)
+        verifiedBytes = payloadRemaining
+        skip(UInt64(entry.payloadStart - entry.start))
+        return entry.header
     }
 
     /// Calls `body` with the buffered part of the remaining payload. It returns how many of the bytes it consumed.
@@ -177,7 +211,7 @@ public struct SegmentReader: ~Copyable {
 
     // MARK: - The buffer
 
-    /// Frees the buffer. The reader keeps its place, and reads the buffered bytes again when they are needed.
+    /// Frees the buffer, and lets go of the block. The reader keeps its place, and reads the buffered bytes again when they are needed.
     package mutating func releaseBuffer() {
         forgetBuffer()
         buffer.deallocate()
@@ -191,7 +225,8 @@ public struct SegmentReader: ~Copyable {
 
     @_lifetime(borrow self)
     private func buffered(_ count: Int) -> RawSpan {
-        _overrideLifetime(UnsafeRawBufferPointer(rebasing: buffer[start..<start + count]).bytes, borrowing: self)
+        let bytes = block?.bytes ?? buffer
+        return _overrideLifetime(UnsafeRawBufferPointer(rebasing: bytes[start..<start + count]).bytes, borrowing: self)
     }
 
     /// Bytes from the reader's place to the segment's end. The end moves forward, and also back when uncommitted entries are removed.
@@ -201,6 +236,7 @@ public struct SegmentReader: ~Copyable {
     }
 
     private mutating func forgetBuffer() {
+        block = nil
         start = 0
         end = 0
     }
@@ -214,6 +250,7 @@ public struct SegmentReader: ~Copyable {
     private mutating func fill(atLeast wanted: Int) throws(LogError) -> Int {
         precondition(wanted <= Self.bufferBytes)
         if end - start >= wanted { return end - start }
+        precondition(block == nil, "a block has only whole entries")
         allocateBuffer()
         if start == end {
             limitAtFill = limit

@@ -12,6 +12,7 @@ import Synchronization
 package final class MySQLService: Sendable {
     package let registry = ReplicaRegistry()
     package let refusals = Refusals()
+    let dumpGroups = DumpGroup.Directory()
     let committed: CommittedLog
     let catalog: SegmentCatalog
     let files: BinlogFiles

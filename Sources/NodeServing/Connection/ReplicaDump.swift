@@ -3,6 +3,7 @@ import Log
 import Logging
 import MySQLClient
 import NIOCore
+import NIOSSL
 import NodeBase
 import NodeConsensus
 
@@ -36,6 +37,7 @@ final class ReplicaDump {
 
     private let service: MySQLService
     private let context: ChannelHandlerContext
+    private let group: DumpGroup
     private let client: ConnectedClient
     private let request: ReplicaRequest
     private let compression: CompressionHandler?
@@ -70,6 +72,7 @@ final class ReplicaDump {
         self.client = client
         self.service = service
         self.context = context
+        group = service.dumpGroups.group(of: context.eventLoop, service.committed)
         self.compression = compression
         self.onEnd = onEnd
         self.mayWriteMuch = mayWriteMuch
@@ -77,6 +80,7 @@ final class ReplicaDump {
 
     func start() {
         guard let stream else { return }
+        group.add(self)
         compression?.isStreaming = true
         register(stream)
         service.registry.closeOtherDumps(of: request.replicaUUID, serverID: request.serverID, as: client.user, than: client.id)
@@ -84,10 +88,6 @@ final class ReplicaDump {
         metadata["server_id"] = "\(request.serverID)"
         metadata["server_uuid"] = "\(request.replicaUUID)"
         service.logger.info("a replica's dump begins", metadata: metadata)
-        let bound = NIOLoopBound(self, eventLoop: context.eventLoop)
-        service.committed.subscribe(self) { [loop = context.eventLoop] in
-            loop.execute { if bound.value.isIdle { bound.value.pump() } }
-        }
         if let nanoseconds = request.heartbeatNanoseconds {
             let half = TimeAmount.nanoseconds(Int64(clamping: max(nanoseconds, 1_000_000)) / 2)
             lastWrite = .now()
@@ -125,10 +125,26 @@ final class ReplicaDump {
         compression?.isStreaming = false
         for timer in timers { timer.cancel() }
         timers = []
-        service.committed.unsubscribe(self)
+        group.remove(self)
     }
 
     // MARK: - Sending
+
+    /// The dump's place if it waits for new entries.
+    var idleCursor: LogCursor? { isIdle ? stream?.cursor : nil }
+
+    /// Sends new entries of an idle dump. The caller must call this again if entries after `limit` are visible.
+    ///
+    /// - Parameter block: the dump's next entries, if they were read already.
+    func pump(through limit: UInt64, from block: EntryBlock?) {
+        guard let cursor = stream?.cursor else { return }
+        if let block { cursor.reader.use(block) }
+        cursor.limit = limit
+        pump()
+        cursor.limit = nil
+        // Otherwise each reader that stalls could keep another block in memory.
+        cursor.reader.releaseBuffer()
+    }
 
     /// Sends what is visible until the socket is full or nothing is left.
     func pump() {
@@ -137,7 +153,7 @@ final class ReplicaDump {
         defer {
             isPumping = false
             if isIdle, context.channel.isWritable { giveBackLargeBuffers() }
-            if !hasLargeBuffers { stream.cursor.reader.releaseBuffer() }
+            if !hasLargeBuffers { stream.cursor.releaseBuffers() }
         }
         isIdle = false
         var buffersLeft = compression == nil ? Self.buffersPerTurn : Self.compressedBuffersPerTurn
@@ -150,9 +166,9 @@ final class ReplicaDump {
                 }
                 if let farewell, stream.isBetweenEvents { return end(stream, with: farewell) }
                 buffersLeft -= 1
-                stream.writer.fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
-                // The last event may begin just before the buffer is full.
-                var buffer = context.channel.allocator.buffer(capacity: 2 * stream.writer.fillBytes)
+                let fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
+                stream.writer.fillBytes = fillBytes
+                var buffer = group.takeBuffer(fillBytes: fillBytes)
                 let filling = Result { try stream.fill(&buffer) }
                 let isDone = (try? filling.get()) == .caughtUp
                 // If the node stops, this is not all that there is. So the reader does not get an EOF.
@@ -161,15 +177,17 @@ final class ReplicaDump {
                     stream.write(payload: EOFPacket().encoded(for: client.capabilities), into: &buffer)
                 }
                 send(buffer, of: stream)
+                group.giveBack(buffer, fillBytes: fillBytes)
                 note(stream, isDone ? .waiting : .streaming)
                 // If the log is damaged, the reader has been sent everything before that place.
-                _ = try filling.get()
+                if try filling.get() == .awaitsBlock { return }
                 if !isServed, !stream.isAhead {
                     isServed = true
                     service.refusals.forget(client.reader(of: request))
                 }
                 guard isDone else {
                     takeLargeBuffers()
+                    allowReadingAhead(stream.cursor)
                     continue
                 }
                 if endsHere { return closeOnceSent() }
@@ -199,9 +217,22 @@ final class ReplicaDump {
         context.channel.closeFuture.whenComplete { _ in tlsBuffers.giveBack() }
     }
 
+    private func allowReadingAhead(_ cursor: LogCursor) {
+        guard hasLargeBuffers, cursor.readAheadOptions == nil, sentBytes >= ReadAhead.minBytes else { return }
+        var options = ReadAhead.Options(pool: service.budget.readAheads)
+        // With TLS or compression, reading is the smaller part of the work. A thread would cost more processor time, and save little.
+        if compression == nil, (try? context.pipeline.syncOperations.handler(type: NIOSSLServerHandler.self)) == nil {
+            let bound = NIOLoopBound(self, eventLoop: context.eventLoop)
+            options.onBlock = { [loop = context.eventLoop] in loop.execute { bound.value.pump() } }
+        }
+        cursor.readAheadOptions = options
+    }
+
     private func giveBackLargeBuffers() {
-        if hasLargeBuffers { service.budget.largeBuffers.giveBack() }
+        guard hasLargeBuffers else { return }
+        service.budget.largeBuffers.giveBack()
         hasLargeBuffers = false
+        stream?.cursor.readAheadOptions = nil
     }
 
     private func send(_ buffer: ByteBuffer, of stream: ReplicaStream) {
@@ -254,7 +285,7 @@ final class ReplicaDump {
 
     /// Ends the connection if the reader has accepted nothing for `net_write_timeout`, as MySQL does.
     private func checkReader() {
-        if !context.channel.isWritable { stream?.cursor.reader.releaseBuffer() }
+        if !context.channel.isWritable { stream?.cursor.releaseBuffers() }
         guard let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes),
             progress.isStuck(sentBytes: sentBytes, waitingBytes: waiting)
         else { return }

@@ -54,6 +54,15 @@ package final class ReplicaRegistry: Sendable {
         /// How many of the sent transactions the reader has, as far as this node can know.
         package var receivedTransactions: UInt64 { acknowledgedTransactions ?? sentTransactions }
 
+        /// - Returns: the connection with the counts of its dump, if the change has ended the dump.
+        fileprivate mutating func apply(_ change: (inout Connection) -> Void) -> Connection? {
+            let wasDumping = isDumping
+            change(&self)
+            guard wasDumping, !isDumping else { return nil }
+            defer { (sentBytes, sentTransactions) = (0, 0) }
+            return self
+        }
+
         /// Whether this connection dumps to a replica.
         ///
         /// - Parameters:
@@ -177,14 +186,9 @@ package final class ReplicaRegistry: Sendable {
 
     func update(_ id: UInt32, _ change: (inout Connection) -> Void) {
         shared.withLock { shared in
-            guard var entry = shared.entries[id] else { return }
-            let wasDumping = entry.connection.isDumping
-            change(&entry.connection)
-            if wasDumping, !entry.connection.isDumping {
-                shared.end(entry.connection)
-                (entry.connection.sentBytes, entry.connection.sentTransactions) = (0, 0)
-            }
-            shared.entries[id] = entry
+            // In place: this runs for each reader and commit, and a copy would count a dozen references.
+            guard let ended = shared.entries[id]?.connection.apply(change) else { return }
+            shared.end(ended)
         }
     }
 

@@ -30,6 +30,18 @@ final class LogCursor {
     /// From here on in the segment's file, the next checkpoint is due.
     private var checkpointOffset: UInt64
 
+    // MARK: Entries in blocks
+
+    /// If it is set, later entries do not count as visible. It must not be below ``lastVisible``.
+    var limit: UInt64?
+    /// How the cursor may read ahead; nil if it may not.
+    var readAheadOptions: ReadAhead.Options? { didSet { readAhead = nil } }
+    private var readAhead: ReadAhead?
+    /// The cursor reads the segment's file itself up to here. Otherwise each entry that is too large for a block would begin a new attempt.
+    private var readAheadOffset: UInt64 = 0
+    /// Whether the last call of ``nextEntry()`` has returned nil because another thread still reads the entry.
+    private(set) var isAwaitingBlock = false
+
     // MARK: The upstream's file
 
     private(set) var format: [UInt8]
@@ -60,18 +72,40 @@ final class LogCursor {
     }
 
     /// Whether more is visible than has been read.
-    var isBehind: Bool { lastVisible < committed.visibleIndex }
+    var isBehind: Bool { lastVisible < limit ?? committed.visibleIndex }
 
     // MARK: - Entries
 
     /// Moves to the next entry of the segment.
     ///
-    /// - Returns: nil if the segment has no further entry that is visible.
+    /// - Returns: nil if the segment has no further entry that is visible, or ``isAwaitingBlock``.
     /// - Throws: ``LogError`` if the file cannot be read or is damaged.
     func nextEntry() throws(LogError) -> EntryHeader? {
-        let visible = committed.visibleIndex
+        let visible = limit ?? committed.visibleIndex
         lastVisible = visible
-        return try reader.nextEntry(through: visible)
+        isAwaitingBlock = false
+        if readAheadOptions != nil, let place = reader.placeToRead(through: visible) { takeBlock(at: place) }
+        return isAwaitingBlock ? nil : try reader.nextEntry(through: visible)
+    }
+
+    private func takeBlock(at place: EntryBlock.Place) {
+        if readAhead == nil, let options = readAheadOptions, place.offset >= readAheadOffset,
+            place.offset + ReadAhead.minBytes <= segment.byteCount
+        {
+            readAhead = ReadAhead(segment, from: place, committed: committed, options: options)
+        }
+        switch readAhead?.next() {
+        case .block(let block): reader.use(block)
+        case .notYet: isAwaitingBlock = true
+        case .ended: (readAhead, readAheadOffset) = (nil, place.offset + 4 * ReadAhead.minBytes)
+        case nil: break
+        }
+    }
+
+    /// Frees what was read and not used yet. It is read again when it is needed.
+    func releaseBuffers() {
+        readAhead = nil
+        reader.releaseBuffer()
     }
 
     /// Begins an entry with events that ``nextEntry()`` has returned. ``position`` stays before it until ``move(to:in:)``.
@@ -117,6 +151,7 @@ final class LogCursor {
         walked = next.startState.executed
         segment = next
         reader = SegmentReader(segment: next)
+        (readAhead, readAheadOffset) = (nil, 0)
         checkpointOffset = checkpoints.distance
         names = ServedNames(next.startState)
         format = next.startState.formatDescription

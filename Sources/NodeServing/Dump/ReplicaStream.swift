@@ -26,6 +26,8 @@ final class ReplicaStream {
     enum Progress {
         /// There is more.
         case more
+        /// There is more when another thread has read it (``ReadAhead``).
+        case awaitsBlock
         /// Everything visible has been written.
         case caughtUp
     }
@@ -99,20 +101,24 @@ final class ReplicaStream {
                 isVerified = count == 0
             } else if isInEvents, cursor.reader.payloadRemaining > 0 {
                 try copyEvents(into: &output)
-            } else if try !nextEntry(&output) {
-                return .caughtUp
+            } else {
+                let progress = try nextEntry(&output)
+                guard progress == .more else { return progress }
             }
         }
         return .more
     }
 
-    /// Moves to the next entry that is visible; false if there is none yet.
-    private func nextEntry(_ output: inout ByteBuffer) throws -> Bool {
+    /// Moves to the next entry that is visible, if there is one.
+    private func nextEntry(_ output: inout ByteBuffer) throws -> Progress {
         if !cursor.isInRun { writer.isInTransaction = false }
-        if stopsBetweenTransactions, !cursor.isInRun { return false }
+        if stopsBetweenTransactions, !cursor.isInRun { return .caughtUp }
         isInEvents = false
-        guard let header = try cursor.nextEntry() else { return try nextSegment(&output) }
-        guard header.kind == .events else { return true }
+        guard let header = try cursor.nextEntry() else {
+            if cursor.isAwaitingBlock { return .awaitsBlock }
+            return try nextSegment(&output) ? .more : .caughtUp
+        }
+        guard header.kind == .events else { return .more }
         let start = cursor.enter(header)
         selection.enter(header)
         try writer.endFormat(before: start, into: &output)
@@ -125,7 +131,7 @@ final class ReplicaStream {
         // Events before the place that was asked for are read, too: their GTIDs belong into the next file's PREVIOUS_GTIDS.
         isInEvents = !selection.isSkippingRun
         isVerified = false
-        return true
+        return .more
     }
 
     /// Moves to the next segment; false if none is visible yet.

@@ -79,6 +79,13 @@ final class LogFixture {
             startSet: startSet)
     }
 
+    /// Writes whole transactions that are not committed yet.
+    func appendUncommitted(_ events: [SourceEvent]) throws {
+        let batch = Batch(chunk: .whole, file: events[0].file, position: events[0].position, payload: .bytes(events.flatMap(\.bytes)))
+        log.submit(LogWrite(entries: [try factory.events(batch, term: 1, commitIndex: factory.state.index)]))
+        _ = try log.step()
+    }
+
     func change(_ change: (inout ClusterSettings) -> Void) throws {
         var settings = factory.state.settings
         change(&settings)
@@ -140,5 +147,17 @@ final class LogFixture {
         var cursor = EventCursor(bytes.span.bytes)
         while try cursor.next() != nil { events.append(cursor.event.array) }
         return events
+    }
+}
+
+extension Segment {
+    /// Changes one bit of the file.
+    func damage(at offset: UInt64) throws {
+        let file = try FileHandle(forUpdating: URL(filePath: path))
+        try file.seek(toOffset: offset)
+        let changed = try file.read(upToCount: 1)?.map { $0 ^ 0x10 } ?? []
+        try file.seek(toOffset: offset)
+        try file.write(contentsOf: changed)
+        try file.close()
     }
 }

@@ -44,13 +44,13 @@ final class PortClient {
 
     init(
         _ service: MySQLService, before: (any ChannelHandler & Sendable)? = nil, compression: PacketCompression.Algorithm? = nil,
-        user: String = PortClient.user
+        user: String = PortClient.user, loop: EmbeddedEventLoop = EmbeddedEventLoop()
     ) throws {
         self.user = user
         self.compression = compression
         let connection = try ReplicaConnection(service: service)
         self.connection = connection
-        channel = EmbeddedChannel()
+        channel = EmbeddedChannel(loop: loop)
         if let before { try channel.pipeline.syncOperations.addHandler(before) }
         try channel.pipeline.syncOperations.addHandler(connection)
         channel.connect(to: try SocketAddress(ipAddress: "10.0.0.9", port: 4000), promise: nil)
