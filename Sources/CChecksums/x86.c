@@ -3,7 +3,7 @@
 // A CRC is the message, read as a polynomial over GF(2), modulo the generator P. So sixteen bytes A at the front of a message may
 // be replaced by A * x^n mod P, added to the sixteen bytes that stand n bits further on: "folding". Four such registers fold 512
 // bits ahead side by side, which hides the multiplication's latency; in the end they fold into one, and that one is the message's
-// equivalent in sixteen bytes, whose CRC the ordinary way finishes.
+// equivalent in sixteen bytes, whose CRC is the answer.
 //
 // Bits are reflected: bit i of a loaded register is the coefficient of x^(127-i), so its low half L and its high half H make
 // A = L * x^64 + H, and A * x^n = L * x^(n+64) + H * x^n. A product of two reflected 64-bit values, read as a reflected register,
@@ -25,11 +25,26 @@ typedef struct {
 
 static folding_constants ieee, castagnoli;
 
+// What makes the CRC-32 of sixteen bytes.
+static struct {
+    // Low half: what folds 96 bits ahead; high half: what folds 64 bits ahead.
+    uint64_t folds[2];
+    // x^64 / P and P, each reflected into 33 bits.
+    uint64_t division[2];
+} ieee_end;
+
 // x^exponent modulo the polynomial, reflected into 64 bits: x^d is bit 63 - d.
 static uint64_t power_of_x(uint32_t polynomial, int exponent) {
     uint32_t power = 0x80000000u;  // x^0 in 32 reflected bits
     for (int i = 0; i < exponent; i++) power = (power >> 1) ^ (power & 1 ? polynomial : 0);
     return (uint64_t)power << 32;
+}
+
+// The quotient of x^64 and the polynomial, reflected into 33 bits. It has a bit for each step of power_of_x that subtracts the polynomial.
+static uint64_t reciprocal(uint32_t polynomial) {
+    uint64_t quotient = 0;
+    for (int bit = 0; bit <= 32; bit++) quotient |= (power_of_x(polynomial, 31 + bit) >> 32 & 1) << bit;
+    return quotient;
 }
 
 static void fill(folding_constants *constants, uint32_t polynomial) {
@@ -45,6 +60,10 @@ bool kingbus_x86_prepare(void) {
     if (!(ecx & bit_PCLMUL) || !(ecx & bit_SSE4_2)) return false;
     fill(&ieee, KINGBUS_IEEE);
     fill(&castagnoli, KINGBUS_CASTAGNOLI);
+    ieee_end.folds[0] = power_of_x(KINGBUS_IEEE, 96 - 1);
+    ieee_end.folds[1] = power_of_x(KINGBUS_IEEE, 64 - 1);
+    ieee_end.division[0] = reciprocal(KINGBUS_IEEE);
+    ieee_end.division[1] = (uint64_t)KINGBUS_IEEE << 1 | 1;
     return true;
 }
 
@@ -90,13 +109,22 @@ HARDWARE static inline __m128i fold_rest(const folding_constants *constants, __m
     return fold(_mm_shuffle_epi8(folded, up), load((const uint8_t *)constants->by_128), last);
 }
 
+// The CRC-32 of sixteen bytes A: A * x^32 modulo P. Most events are short, so that tables would take as long for this as all the folding.
+HARDWARE static inline uint32_t end_ieee(__m128i folded) {
+    const __m128i folds = load((const uint8_t *)ieee_end.folds), division = load((const uint8_t *)ieee_end.division);
+    // L * x^96 + H * x^32 is folded into 96 bits, and these into 64.
+    __m128i wide = _mm_xor_si128(_mm_clmulepi64_si128(folded, folds, 0x00), _mm_slli_si128(_mm_srli_si128(folded, 8), 4));
+    __m128i narrow = _mm_srli_si128(_mm_xor_si128(_mm_clmulepi64_si128(wide, folds, 0x10), wide), 8);
+    // Barrett's reduction: the reciprocal gives the quotient, and the remainder is left when that multiple of P is subtracted.
+    __m128i quotient = _mm_and_si128(_mm_clmulepi64_si128(narrow, division, 0x00), _mm_cvtsi32_si128(-1));
+    return (uint32_t)_mm_extract_epi32(_mm_xor_si128(narrow, _mm_clmulepi64_si128(quotient, division, 0x10)), 1);
+}
+
 HARDWARE uint32_t kingbus_x86_ieee(uint32_t state, const uint8_t *bytes, size_t length) {
     if (length < 16) return kingbus_slice(&kingbus_ieee_tables, state, bytes, length);
-    uint8_t answer[16];
     __m128i folded = fold_all(&ieee, state, bytes, length);
     if (length & 15) folded = fold_rest(&ieee, folded, bytes + length, length & 15);
-    _mm_storeu_si128((__m128i *)answer, folded);
-    return kingbus_slice(&kingbus_ieee_tables, 0, answer, sizeof answer);
+    return end_ieee(folded);
 }
 
 HARDWARE uint32_t kingbus_x86_castagnoli(uint32_t state, const uint8_t *bytes, size_t length) {
