@@ -22,6 +22,16 @@ package struct EventLayout: Hashable, Sendable {
         type.rawValue < 64 && shortTypes >> UInt64(type.rawValue) & 1 == 1 ? 4 : 6
     }
 
+    /// The table id of a TABLE_MAP or a row event; nil if the event is too short for it.
+    @inlinable
+    package func tableID(of event: RawSpan, _ type: EventType) -> UInt64? {
+        let (start, count) = (EventHeader.byteCount, tableIDByteCount(type))
+        guard event.byteCount >= start + count else { return nil }
+        let low = UInt64(UInt32(littleEndian: event.unsafeLoadUnaligned(fromByteOffset: start, as: UInt32.self)))
+        guard count > 4 else { return low }
+        return low | UInt64(UInt16(littleEndian: event.unsafeLoadUnaligned(fromByteOffset: start + 4, as: UInt16.self))) << 32
+    }
+
     /// The offset of the two bytes with the flags of a row event, after the table id.
     @inlinable package func rowFlagsOffset(_ type: EventType) -> Int { EventHeader.byteCount + tableIDByteCount(type) }
 }

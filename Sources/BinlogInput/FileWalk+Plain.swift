@@ -5,6 +5,8 @@ import ToolArguments
 package struct PlainTransaction {
     /// The size of the GTID event.
     fileprivate var openingByteCount: Int
+    /// The GTID in that event, if MariaDB wrote it.
+    fileprivate var mariaDBGTID: MariaDBGTID?
     package fileprivate(set) var eventCount: Int
     /// The size of all events.
     package fileprivate(set) var byteCount = 0
@@ -19,7 +21,7 @@ package struct PlainTransaction {
 extension FileWalk {
     /// The transaction that begins here. Nil if there is none, or if it does not have the usual form, is not completely in the buffer, or
     /// has more than `maxBytes`: in these cases, its events must be read one by one, which also finds errors in them.
-    package mutating func plainTransaction(maxBytes: Int) -> PlainTransaction? {
+    package func plainTransaction(maxBytes: Int) -> PlainTransaction? {
         guard eventCount > 0, !isInTransaction, !isBehindEntry else { return nil }
         let checksum = reader.checksum
         let bytes = reader.ahead
@@ -29,13 +31,16 @@ extension FileWalk {
         var earliest = first.timestamp
         if first.type.opensGroup {
             guard let begin = bytes.event(at: start, checksum), begin.type == .query,
-                Self.isBegin(bytes.extracting(start..<start + begin.byteCount), checksum, like: &lastBegin)
+                Self.isBegin(bytes.extracting(start..<start + begin.byteCount), checksum)
             else { return nil }
             if begin.timestamp < earliest, begin.timestamp > 0 { earliest = begin.timestamp }
             transaction.eventCount = 2
             start += begin.byteCount
-        } else if first.type != .mariaDBGTID || !MariaDBGTIDEvent.beginsRows(bytes.extracting(0..<start), checksum) {
-            return nil
+        } else {
+            guard first.type == .mariaDBGTID, let gtid = MariaDBGTID(beginningRows: bytes.extracting(0..<start), checksum) else {
+                return nil
+            }
+            transaction.mariaDBGTID = gtid
         }
         var end = start
         while end <= maxBytes, let event = bytes.event(at: end, checksum) {
@@ -60,38 +65,22 @@ extension FileWalk {
     package func head(of transaction: PlainTransaction) -> TransactionHead? {
         let event = reader.ahead.extracting(0..<transaction.openingByteCount)
         guard let header = try? EventHeader(decoding: event) else { return nil }
-        if header.type == .mariaDBGTID {
-            guard let group = try? MariaDBGTIDEvent(decoding: event, checksum: reader.checksum) else { return nil }
-            return TransactionHead(header, mariaDBGTID: group.gtid)
-        }
+        if let gtid = transaction.mariaDBGTID { return TransactionHead(header, mariaDBGTID: gtid) }
         guard let group = try? GTIDEvent(decoding: event, checksum: reader.checksum) else { return nil }
         return TransactionHead(header, gtid: group.gtid, commitTime: group.commitTime)
     }
 
-    /// Whether a QUERY event is a BEGIN. Nearly all have the same bytes as the last one, except for the connection and the execution time
-    /// at their beginning.
-    private static func isBegin(_ event: RawSpan, _ checksum: ChecksumAlgorithm, like last: inout [UInt8]) -> Bool {
-        let start = EventHeader.byteCount + 2 * MemoryLayout<UInt32>.size
-        guard event.byteCount >= start + checksum.byteCount else { return false }
-        let state = event.extracting(start..<event.byteCount - checksum.byteCount)
-        if !last.isEmpty, state.isEqual(to: last.span.bytes) { return true }
-        guard let query = try? QueryEvent(decoding: event, checksum: checksum), query.query.isEqual(to: begin.span.bytes) else {
-            return false
-        }
-        // If the transactions use NOW(6), each BEGIN has other bytes. The array is reused then.
-        last.removeAll(keepingCapacity: true)
-        state.withUnsafeBytes { last.append(contentsOf: $0) }
-        return true
+    /// Whether a QUERY event is a BEGIN.
+    private static func isBegin(_ event: RawSpan, _ checksum: ChecksumAlgorithm) -> Bool {
+        do { return try QueryEvent(decoding: event, checksum: checksum).query.spells("BEGIN") } catch { return false }
     }
-
-    private static let begin = Array("BEGIN".utf8)
 
     /// Whether the checksums of a transaction's events are correct.
     package func isIntact(_ transaction: PlainTransaction) -> Bool {
         guard reader.checksum == .crc32 else { return true }
         let bytes = reader.ahead
         var start = 0
-        while start < transaction.byteCount, let event = bytes.event(at: start, reader.checksum) {
+        while start < transaction.byteCount, let event = bytes.event(at: start, .crc32) {
             let end = start + event.byteCount
             guard (try? verifyChecksum(event: bytes.extracting(start..<end))) != nil else { return false }
             start = end
@@ -114,11 +103,14 @@ extension FileWalk {
     }
 }
 
-extension MariaDBGTIDEvent {
-    /// Whether an event also stands for the BEGIN of a transaction that is not an XA transaction.
-    fileprivate static func beginsRows(_ event: RawSpan, _ checksum: ChecksumAlgorithm) -> Bool {
-        guard let group = try? MariaDBGTIDEvent(decoding: event, checksum: checksum) else { return false }
-        return group.flags.isDisjoint(with: [.standalone, .preparedXA])
+extension MariaDBGTID {
+    /// The GTID of an event that also stands for the BEGIN of a transaction that is not an XA transaction; nil for other events.
+    fileprivate init?(beginningRows event: RawSpan, _ checksum: ChecksumAlgorithm) {
+        do {
+            let group = try MariaDBGTIDEvent(decoding: event, checksum: checksum)
+            guard group.flags.isDisjoint(with: [.standalone, .preparedXA]) else { return nil }
+            self = group.gtid
+        } catch { return nil }
     }
 }
 

@@ -55,8 +55,6 @@ package struct FileWalk: ~Copyable {
     package private(set) var lacksBeginning = false
     /// Whether the open transaction continues with the current event, after a FORMAT_DESCRIPTION of a relay log.
     package private(set) var resumes = false
-    /// The bytes of the last BEGIN event after its thread id and execution time, for ``plainTransaction(maxBytes:)``.
-    var lastBegin: [UInt8] = []
     /// Whether a transaction has begun and not ended.
     package private(set) var isInTransaction = false
     /// The transaction that has begun last; nil before the first.

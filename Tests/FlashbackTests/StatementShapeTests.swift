@@ -33,6 +33,29 @@ import TestSupport
         }
     }
 
+    @Test("a transaction that is listed at once gives the same blocks as its events one by one", arguments: [1, 99, 100, 250, 1000])
+    func wholeTransactions(blockBytes: Int) {
+        let events: [(type: EventType, length: UInt32)] = [(.gtid, 20), (.tableMap, 25), (.writeRows, 35), (.xid, 20)]
+        func take(at start: UInt64, into list: inout BlockList) {
+            var offset = start
+            for (type, length) in events {
+                list.take(EventHeader(type: type, serverID: 1, eventLength: length), at: offset, endsStatement: type == .xid)
+                offset += UInt64(length)
+            }
+        }
+        var (single, whole) = (BlockList(blockBytes: blockBytes), BlockList(blockBytes: blockBytes))
+        var wholeCount = 0
+        // There is a gap before the fourth transaction.
+        for start in [4, 104, 204, 400, 500, 600, 700] as [UInt64] {
+            take(at: start, into: &single)
+            if whole.takeWhole(byteCount: 100, largestEvent: 35, at: start) { wholeCount += 1 } else { take(at: start, into: &whole) }
+        }
+        func shape(_ list: BlockList) -> [[Int]] { list.blocks.map { [Int($0.offset), $0.length] + $0.tables.map { Int($0.offset) } } }
+        #expect(shape(whole) == shape(single))
+        #expect(whole.byteCount == single.byteCount && whole.largestEvent == single.largestEvent)
+        #expect(wholeCount > 0 || blockBytes <= 100)
+    }
+
     @Test(
         "row events of an old version are undone by events of the same version",
         arguments: [(.writeRowsV0, .deleteRowsV0), (.deleteRowsV0, .writeRowsV0), (.writeRowsV1, .deleteRowsV1)]

@@ -16,7 +16,7 @@ import TestSupport
 
         mutating func enter(_ format: FileFormat) {}
         mutating func beginStatement() {}
-        mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+        mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
         mutating func makeRoom() {}
         mutating func undo(
             _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)

@@ -48,6 +48,31 @@ import Testing
         #expect(!output.unicodeScalars.contains("\u{202e}"))
     }
 
+    @Test("a BEGIN that differs from the one before in any byte is printed as if it were the first")
+    func begins() throws {
+        // The thread, the time, the length of the database, the error, the length of the variables; the charsets and NOW(6); the texts.
+        let begin: [UInt8] = [9, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 11, 0] + [4, 8, 0, 8, 0, 8, 0, 13, 1, 2, 3] + Array("d\0BEGIN".utf8)
+        let folder = try TemporaryFolder()
+        /// The details of the last statement.
+        func details(_ bodies: [[UInt8]]) throws -> Substring? {
+            var file = ScriptedFile()
+            for body in bodies {
+                file.add(.anonymousGTID, [UInt8](repeating: 0, count: 25))
+                file.add(.query, body)
+                file.commit()
+            }
+            let lines = try Inspected([folder.write(file.bytes)]).events.filter { $0.contains("Query") }
+            return lines.count == bodies.count ? lines.last?.dropFirst(12) : nil
+        }
+        #expect(try details([begin, begin])?.hasSuffix("db=d thread=9 BEGIN") == true)
+        for place in begin.indices {
+            var other = begin
+            // This also makes UCS-2 of latin1, which changes the text.
+            other[place] ^= 0x2b
+            #expect(try details([begin, other]) == details([other]), "byte \(place)")
+        }
+    }
+
     @Test("a statement is printed on one line, cut between characters, without control characters")
     func excerpts() {
         #expect(excerpt(Array("  SELECT\n\t 1 ".utf8)) == "SELECT 1")

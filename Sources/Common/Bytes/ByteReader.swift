@@ -15,7 +15,7 @@ public struct ByteReader: ~Escapable {
         self.span = span
     }
 
-    public var remaining: Int { span.byteCount - offset }
+    public var remaining: Int { span.byteCount &- offset }
     public var isAtEnd: Bool { offset == span.byteCount }
 
     @inline(never)
@@ -29,24 +29,29 @@ public struct ByteReader: ~Escapable {
     private mutating func advance(_ count: Int) throws(CodecError) -> Int {
         guard count >= 0, count <= remaining else { throw truncated(count) }
         let start = offset
-        offset += count
+        offset &+= count
         return start
     }
 
+    @inline(__always)
     public mutating func skip(_ count: Int) throws(CodecError) { try advance(count) }
 
+    @inline(__always)
     public mutating func uint8() throws(CodecError) -> UInt8 {
         let at = try advance(1)
         return span.unsafeLoad(fromUncheckedByteOffset: at, as: UInt8.self)
     }
 
+    @inline(__always)
     public mutating func uint16() throws(CodecError) -> UInt16 {
         let at = try advance(2)
         return UInt16(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: at, as: UInt16.self))
     }
 
+    @inline(__always)
     public mutating func uint24() throws(CodecError) -> UInt32 { UInt32(try integer(byteCount: 3)) }
 
+    @inline(__always)
     public mutating func uint32() throws(CodecError) -> UInt32 {
         let at = try advance(4)
         return UInt32(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: at, as: UInt32.self))
@@ -54,12 +59,14 @@ public struct ByteReader: ~Escapable {
 
     public mutating func uint48() throws(CodecError) -> UInt64 { try integer(byteCount: 6) }
 
+    @inline(__always)
     public mutating func uint64() throws(CodecError) -> UInt64 {
         let at = try advance(8)
         return UInt64(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: at, as: UInt64.self))
     }
 
     /// A little-endian unsigned integer of 1 to 8 bytes.
+    @inline(__always)
     public mutating func integer(byteCount: Int) throws(CodecError) -> UInt64 {
         let at = try advance(byteCount)
         return span.withUnsafeBytes { bytes in
@@ -81,9 +88,10 @@ public struct ByteReader: ~Escapable {
 
     /// The next `count` bytes, not copied.
     @_lifetime(copy self)
+    @inline(__always)
     public mutating func bytes(_ count: Int) throws(CodecError) -> RawSpan {
         let at = try advance(count)
-        return span.extracting(at..<at + count)
+        return span.extracting(unchecked: Range(uncheckedBounds: (at, offset)))
     }
 
     /// All bytes that are left, not copied.

@@ -15,15 +15,15 @@ func writePair(_ value: UInt64, at target: UnsafeMutableRawPointer) {
     target.copyMemory(from: decimalDigitPairs + Int(truncatingIfNeeded: min(value, 99)) &* 2, byteCount: 2)
 }
 
-private let eightDigitLimit: UInt64 = 100_000_000
-private let asciiZeros: UInt64 = 0x3030_3030_3030_3030
+@inlinable var eightDigitLimit: UInt64 { 100_000_000 }
+@inlinable var asciiZeros: UInt64 { 0x3030_3030_3030_3030 }
 
 /// The eight decimal digits of `value`, which is below 10^8, a byte each from 0 to 9, the first digit in the lowest byte.
 ///
 /// All digits are computed at the same time. The number is split into two parts of four digits, these into four parts of two, and these into
 /// eight digits. Each part is divided by multiplying it with the reciprocal of the divisor, which is exact for numbers of this size.
-@inline(__always)
-private func eightDigits(_ value: UInt64) -> UInt64 {
+@inlinable @inline(__always)
+func eightDigits(_ value: UInt64) -> UInt64 {
     let (upper, lower) = value.quotientAndRemainder(dividingBy: 10_000)
     let fours = upper | lower &<< 32
     let hundreds = (fours &* 10_486) &>> 20 & 0x0000_007f_0000_007f
@@ -81,11 +81,9 @@ extension ByteSink {
     }
 
     /// Appends `value` in decimal digits with spaces in front, so that it takes `width` bytes (at most 24) or more.
+    @inlinable @inline(__always)
     public mutating func append(decimal value: UInt64, column width: Int) {
-        guard value < eightDigitLimit else {
-            append(decimal: value / eightDigitLimit, column: width - 8)
-            return append(decimal: value % eightDigitLimit, width: 8)
-        }
+        guard value < eightDigitLimit else { return append(long: value, column: width) }
         let target = reserve(24)
         let spaces: UInt64 = 0x2020_2020_2020_2020
         target.storeBytes(of: spaces, as: UInt64.self)
@@ -99,6 +97,13 @@ extension ByteSink {
         let start = max(0, min(width, 24) &- 8)
         target.storeBytes(of: shown.littleEndian, toByteOffset: start, as: UInt64.self)
         advance(start &+ count)
+    }
+
+    /// ``append(decimal:column:)`` for more than eight digits.
+    @usableFromInline @inline(never)
+    mutating func append(long value: UInt64, column width: Int) {
+        append(decimal: value / eightDigitLimit, column: width - 8)
+        append(decimal: value % eightDigitLimit, width: 8)
     }
 
     /// Appends `value` with zeros in front, `width` digits in all (1 to 20); if it has more digits, the highest are left out.

@@ -20,10 +20,12 @@ public struct ByteSink: ~Copyable {
     public var drain: ((RawSpan) -> Void)?
     /// Whether the drain must not be called, because the last bytes may still be removed with ``truncate(to:)``.
     private var isHeld = false
+    /// Bytes that every sink has room for.
+    @inlinable static var minCapacity: Int { 64 }
 
     /// - Parameter capacity: Bytes that the sink has room for at first; at least 64.
     public init(capacity: Int = 1 << 16) {
-        self.capacity = max(capacity, 64)
+        self.capacity = max(capacity, Self.minCapacity)
         base = Self.allocate(self.capacity)
     }
 
@@ -31,18 +33,20 @@ public struct ByteSink: ~Copyable {
 
     /// What has been written, until the next write.
     public var bytes: RawSpan {
-        @_lifetime(borrow self) get {
+        @inlinable @_lifetime(borrow self) get {
             _overrideLifetime(RawSpan(_unsafeBytes: UnsafeRawBufferPointer(start: base, count: count)), borrowing: self)
         }
     }
 
     /// The same bytes for code that cannot borrow the sink while it uses them. They are valid until the next write.
+    @inlinable
     public var unsafeBytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
 
     /// What has been written, as text.
     public var string: String { String(decoding: UnsafeRawBufferPointer(start: base, count: count), as: UTF8.self) }
 
     /// Removes all bytes and keeps the memory.
+    @inlinable
     public mutating func removeAll() { length = 0 }
 
     /// Removes all bytes, and frees the memory above `capacity` bytes.
@@ -50,7 +54,7 @@ public struct ByteSink: ~Copyable {
         length = 0
         guard self.capacity > capacity else { return }
         free(base)
-        self.capacity = max(capacity, 64)
+        self.capacity = max(capacity, Self.minCapacity)
         base = Self.allocate(self.capacity)
     }
 
@@ -66,6 +70,7 @@ public struct ByteSink: ~Copyable {
     public mutating func truncate(to newCount: Int) { length = max(0, min(length, newCount)) }
 
     /// Overwrites bytes. The range must lie inside the bytes that were written since the last drain.
+    @inlinable @inline(__always)
     public mutating func overwrite(_ range: Range<Int>, _ body: (UnsafeMutableRawBufferPointer) -> Void) {
         precondition(range.lowerBound >= 0 && range.upperBound <= length)
         body(UnsafeMutableRawBufferPointer(start: base + range.lowerBound, count: range.count))
@@ -84,6 +89,7 @@ public struct ByteSink: ~Copyable {
     }
 
     /// Appends up to `byteCount` bytes that `body` writes; `body` returns how many it has written.
+    @inlinable @inline(__always)
     public mutating func append<Failure>(
         capacity byteCount: Int, _ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int
     ) throws(Failure) -> Int {
@@ -149,11 +155,12 @@ extension ByteSink {
         advance(length)
     }
 
+    @inlinable
     public mutating func append(_ bytes: RawSpan) {
         bytes.withUnsafeBytes { append($0) }
     }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     mutating func append(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }
         reserve(bytes.count).copyMemory(from: start, byteCount: bytes.count)
@@ -186,13 +193,20 @@ extension ByteSink {
     static let partBytes = 16 << 10
 
     /// Appends what another sink holds.
-    public mutating func append(_ other: borrowing ByteSink) { append(other.unsafeBytes) }
+    @inlinable @inline(__always)
+    public mutating func append(_ other: borrowing ByteSink) {
+        guard other.length <= Self.minCapacity, capacity &- length >= Self.minCapacity else { return append(other.unsafeBytes) }
+        // A copy of a fixed size needs no call.
+        (base + length).copyMemory(from: other.base, byteCount: Self.minCapacity)
+        advance(other.length)
+    }
 
     public mutating func append(utf8 text: String) {
         var text = text
         text.withUTF8 { append(UnsafeRawBufferPointer($0)) }
     }
 
+    @inlinable
     public mutating func append(contentsOf bytes: [UInt8]) {
         bytes.withUnsafeBytes { append($0) }
     }

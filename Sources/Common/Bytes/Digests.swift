@@ -2,7 +2,12 @@ import CLibcrypto
 import Glibc
 
 extension RawSpan {
+    /// Whether the span begins with these bytes.
+    @inlinable
+    package func begins(with bytes: [UInt8]) -> Bool { extracting(first: bytes.count).isEqual(to: bytes.span.bytes) }
+
     /// Whether both spans hold the same bytes.
+    @inlinable
     public func isEqual(to other: RawSpan) -> Bool {
         guard byteCount == other.byteCount else { return false }
         return withUnsafeBytes { mine in

@@ -14,12 +14,18 @@ public enum ChecksumAlgorithm: UInt8, Hashable, Sendable {
 ///
 /// MySQL sets the in-use flag of a FORMAT_DESCRIPTION event when it opens a file, and clears it when it closes the file. MySQL computes
 /// the checksum as if the flag were not set, and so does this function.
+@inline(__always)
 public func eventChecksum(of eventBody: RawSpan) -> UInt32 {
-    let flags = EventHeader.flagsOffset
     guard eventBody.byteCount >= EventHeader.byteCount,
         eventBody.byte(at: EventHeader.typeOffset) == EventType.formatDescription.rawValue,
-        eventBody.byte(at: flags) & UInt8(truncatingIfNeeded: EventFlags.binlogInUse.rawValue) != 0
+        eventBody.byte(at: EventHeader.flagsOffset) & UInt8(truncatingIfNeeded: EventFlags.binlogInUse.rawValue) != 0
     else { return CRC32.checksum(of: eventBody) }
+    return checksumWithoutInUseFlag(of: eventBody)
+}
+
+@inline(never)
+private func checksumWithoutInUseFlag(of eventBody: RawSpan) -> UInt32 {
+    let flags = EventHeader.flagsOffset
     var crc = CRC32.checksum(of: eventBody.extracting(0..<flags))
     let cleared = eventBody.byte(at: flags) & ~UInt8(truncatingIfNeeded: EventFlags.binlogInUse.rawValue)
     withUnsafeBytes(of: cleared) { crc = CRC32.checksum(of: $0.bytes, continuing: crc) }

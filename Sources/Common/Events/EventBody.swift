@@ -6,25 +6,39 @@
 /// - Returns: The body, not copied.
 /// - Throws: `invalid` if the event has another type, or if its length differs from the one in its header; `truncated` if the event is
 ///   too short for a checksum.
+@inline(__always)
 @_lifetime(copy event)
 func eventBody(_ event: RawSpan, is type: EventType, checksum: ChecksumAlgorithm) throws(CodecError) -> RawSpan {
     let header = try EventHeader(decoding: event)
-    guard header.type == type else {
-        throw CodecError(.invalid, at: EventHeader.typeOffset, "expected \(type), found \(header.type)")
-    }
+    guard header.type == type else { throw .expected(type, found: header.type) }
     return try eventBody(event, header: header, checksum: checksum)
 }
 
+@inline(__always)
 @_lifetime(copy event)
 func eventBody(_ event: RawSpan, header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) -> RawSpan {
-    guard UInt64(header.eventLength) == UInt64(event.byteCount) else {
-        throw CodecError(
-            header.eventLength > event.byteCount ? .truncated : .invalid, at: EventHeader.eventLengthOffset,
-            "the header says \(header.eventLength) bytes, the event has \(event.byteCount)")
-    }
+    guard Int(header.eventLength) == event.byteCount else { throw .eventLength(header.eventLength, found: event.byteCount) }
     let end = event.byteCount - checksum.byteCount
-    guard end >= EventHeader.byteCount else {
-        throw CodecError(.truncated, at: event.byteCount, "the event has no room for its checksum")
-    }
+    guard end >= EventHeader.byteCount else { throw .noRoomForChecksum(at: event.byteCount) }
     return event.extracting(EventHeader.byteCount..<end)
+}
+
+/// The errors are made apart from the checks, so that the checks are small enough to be inlined.
+extension CodecError {
+    @inline(never)
+    static func expected(_ type: EventType, found: EventType) -> CodecError {
+        CodecError(.invalid, at: EventHeader.typeOffset, "expected \(type), found \(found)")
+    }
+
+    @inline(never)
+    static func eventLength(_ length: UInt32, found byteCount: Int) -> CodecError {
+        CodecError(
+            length > byteCount ? .truncated : .invalid, at: EventHeader.eventLengthOffset,
+            "the header says \(length) bytes, the event has \(byteCount)")
+    }
+
+    @inline(never)
+    static func noRoomForChecksum(at offset: Int) -> CodecError {
+        CodecError(.truncated, at: offset, "the event has no room for its checksum")
+    }
 }

@@ -20,7 +20,7 @@ public struct EventCursor: ~Escapable {
     /// Moves to the next event. Returns nil after the last one.
     ///
     /// - Throws: ``CodecError`` if the bytes end inside an event, or if the event length in a header is less than the length of the header.
-    @inlinable
+    @inlinable @inline(__always)
     public mutating func next() throws(CodecError) -> EventHeader? {
         first = end
         if first == bytes.byteCount { return nil }

@@ -13,27 +13,21 @@ struct EventHead: ~Escapable {
     ///   - event: The event from its header on. Its end may be missing, but no other bytes may follow it.
     ///   - checksum: The checksum that the whole event ends with.
     /// - Throws: `invalid` if bytes follow the event's end; `truncated` if the event is too short for a checksum.
+    @inline(__always)
     @_lifetime(copy event)
     init(decoding event: RawSpan, checksum: ChecksumAlgorithm) throws(CodecError) {
         header = try EventHeader(decoding: event)
-        guard event.byteCount <= Int(header.eventLength) else {
-            throw CodecError(
-                .invalid, at: EventHeader.eventLengthOffset,
-                "the header says \(header.eventLength) bytes, the event has \(event.byteCount)")
-        }
+        guard event.byteCount <= Int(header.eventLength) else { throw .eventLength(header.eventLength, found: event.byteCount) }
         bodyByteCount = Int(header.eventLength) - EventHeader.byteCount - checksum.byteCount
-        guard bodyByteCount >= 0 else {
-            throw CodecError(.truncated, at: event.byteCount, "the event has no room for its checksum")
-        }
+        guard bodyByteCount >= 0 else { throw .noRoomForChecksum(at: event.byteCount) }
         let end = min(event.byteCount, EventHeader.byteCount + bodyByteCount)
         body = event.extracting(EventHeader.byteCount..<end)
     }
 
+    @inline(__always)
     @_lifetime(copy event)
     init(decoding event: RawSpan, is type: EventType, checksum: ChecksumAlgorithm) throws(CodecError) {
         try self.init(decoding: event, checksum: checksum)
-        guard header.type == type else {
-            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected \(type), found \(header.type)")
-        }
+        guard header.type == type else { throw .expected(type, found: header.type) }
     }
 }

@@ -39,7 +39,7 @@ public struct EventHeader: Hashable, Sendable {
     /// Reads the header at the beginning of `span`. Other bytes may follow it.
     ///
     /// - Throws: `truncated` if there are fewer than 19 bytes; `invalid` if the event's length is less than that of the header.
-    @inlinable
+    @inlinable @inline(__always)
     public init(decoding span: RawSpan) throws(CodecError) {
         guard span.byteCount >= Self.byteCount else { throw Self.truncated(span.byteCount) }
         timestamp = UInt32(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: 0, as: UInt32.self))

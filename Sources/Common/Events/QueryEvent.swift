@@ -38,6 +38,7 @@ public struct QueryEvent: ~Escapable {
     }
 
     /// Reads an event whose fixed part has more bytes than a QUERY's.
+    @inline(__always)
     @_lifetime(copy head)
     init(head: borrowing EventHead, extraByteCount: Int) throws(CodecError) {
         var reader = ByteReader(head.body)

@@ -35,6 +35,7 @@ public struct SourceID: Hashable, Sendable {
     /// Reads the 16 bytes of the binary form.
     ///
     /// - Throws: `CodecError` (truncated) if fewer are left.
+    @inline(__always)
     public init(from reader: inout ByteReader) throws(CodecError) {
         high = try reader.uint64().byteSwapped
         low = try reader.uint64().byteSwapped

@@ -1,4 +1,4 @@
-/// How text is quoted. Eight bytes are checked at a time, and bytes that need no escape are copied. Control characters beyond ASCII are
+/// How text is quoted. Several bytes are checked at a time, and bytes that need no escape are copied. Control characters beyond ASCII are
 /// written as `\u202e`.
 enum Quoting {
     /// Single quotes. Quotes, backslashes and control characters in the text are escaped with a backslash.
@@ -30,6 +30,16 @@ private func controls(_ word: UInt64) -> UInt64 { (word &- ones &* 0x20) & ~word
 @inline(__always)
 private func special(_ word: UInt64, _ quote: UInt8) -> UInt64 {
     matches(word, quote) | matches(word, UInt8(ascii: "\\")) | controls(word)
+}
+
+/// Whether sixteen bytes are ASCII, and none must be escaped between quotes. Bytes beyond ASCII are negative here.
+@inline(__always)
+private func needsNoCare(_ block: SIMD16<Int8>, _ quote: UInt8) -> Bool {
+    let controls = block .< SIMD16<Int8>(repeating: 0x20)
+    let quotes = block .== SIMD16<Int8>(repeating: Int8(bitPattern: quote))
+    let backslashes = block .== SIMD16<Int8>(repeating: Int8(bitPattern: UInt8(ascii: "\\")))
+    let found = unsafeBitCast(controls .| quotes .| backslashes, to: SIMD2<UInt64>.self)
+    return found.x | found.y == 0
 }
 
 extension ByteSink {
@@ -100,6 +110,13 @@ extension ByteSink {
             beyondASCII == .isCopied ? matches(word | ones &* 0x20, 0xe2) : word & highBits
         }
         var offset = 0
+        while offset &+ 16 <= bytes.count {
+            let block = source.loadUnaligned(fromByteOffset: offset, as: SIMD16<Int8>.self)
+            guard needsNoCare(block, quote) else { break }
+            target.storeBytes(of: block, as: SIMD16<Int8>.self)
+            offset &+= 16
+            target += 16
+        }
         while offset < bytes.count {
             let left = bytes.count &- offset
             let word: UInt64

@@ -1,5 +1,3 @@
-import Glibc
-
 /// Decodes row events into rows and their values.
 ///
 ///     func printRows(of bytes: RawSpan, format: FormatDescriptionEvent, into output: inout ByteSink) throws(CodecError) {
@@ -41,28 +39,15 @@ public struct RowDecoder {
         let id: UInt64
         /// The body of the TABLE_MAP.
         let body: [UInt8]
-        var rows: Rows?
+        @exclusivity(unchecked) var rows: RowsHead?
 
         init(_ map: TableMapEvent, body: [UInt8]) {
             self.map = map
             id = map.tableID
             self.body = body
         }
-    }
 
-    private final class Rows {
-        let type: EventType
-        /// The body up to where the rows begin.
-        let head: [UInt8]
-        let event: RowsEvent
-        let plan: RowPlan
-
-        init(_ event: RowsEvent, _ type: EventType, head: [UInt8], plan: RowPlan) {
-            self.type = type
-            self.head = head
-            self.event = event
-            self.plan = plan
-        }
+        func has(body other: RawSpan) -> Bool { other.byteCount == body.count && other.begins(with: body) }
     }
 
     /// - Parameter namesLabels: Whether ``ValueFormat/sql`` writes ENUM and SET values as labels, if the labels are known, and not as numbers.
@@ -103,11 +88,12 @@ public struct RowDecoder {
     }
 
     /// The table of the event, if its last TABLE_MAP had the same bytes; else nil.
+    @inline(__always)
     private mutating func known(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) -> Table? {
         let body = try eventBody(event, is: .tableMap, checksum: checksum)
         var reader = ByteReader(body)
         guard let table = tables.find(try reader.integer(byteCount: tableIDByteCount(.tableMap))) else { return nil }
-        return body.byteCount == table.body.count && begins(body, with: table.body) ? table : nil
+        return table.has(body: body) ? table : nil
     }
 
     /// Forgets every table. Call this before another file: the same table id may mean another table there.
@@ -120,17 +106,26 @@ public struct RowDecoder {
     public mutating func plan(
         for event: RawSpan, checksum: ChecksumAlgorithm? = nil
     ) throws(CodecError) -> (event: RowsEvent, plan: RowPlan)? {
-        let header = try EventHeader(decoding: event)
         let checksum = checksum ?? self.checksum
+        guard let head = try head(of: event, checksum: checksum) else { return nil }
+        return (head.decoded(event, checksum: checksum), head.plan)
+    }
+
+    /// Like ``plan(for:checksum:)``, but returns the same object as long as the events of a table have the same head.
+    package mutating func head(of event: RawSpan, checksum: ChecksumAlgorithm) throws(CodecError) -> RowsHead? {
+        let header = try EventHeader(decoding: event)
         let body = try eventBody(event, header: header, checksum: checksum)
         var reader = ByteReader(body)
         let table = tables.find(try reader.integer(byteCount: tableIDByteCount(header.type)))
-        if let known = table?.rows, known.type == header.type, begins(body, with: known.head) {
-            var rows = known.event
-            rows.rows = known.event.rows.lowerBound..<EventHeader.byteCount + body.byteCount
-            return (rows, known.plan)
-        }
-        let rows = try RowsEvent(decoding: event, checksum: checksum, postHeaderLength: format.postHeaderLength(of: header.type))
+        if let known = table?.rows, known.begins(body, of: header.type) { return known }
+        return try decodeHead(of: event, header.type, checksum, table)
+    }
+
+    @inline(never)
+    private func decodeHead(
+        of event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, _ table: Table?
+    ) throws(CodecError) -> RowsHead? {
+        let rows = try RowsEvent(decoding: event, checksum: checksum, postHeaderLength: format.postHeaderLength(of: type))
         if rows.tableID == Self.dummyTableID { return nil }
         guard let table else {
             throw CodecError(.invalid, at: EventHeader.byteCount, "rows of table id \(rows.tableID), which nothing has named")
@@ -141,26 +136,54 @@ public struct RowDecoder {
         } else {
             plan = try RowPlan(table: table.map, event: rows, isMariaDB: isMariaDB, namesLabels: namesLabels)
         }
-        let head = body.extracting(0..<rows.rows.lowerBound - EventHeader.byteCount).array
-        table.rows = Rows(rows, header.type, head: head, plan: plan)
-        return (rows, plan)
+        let head = RowsHead(rows, type, bytes: event.extracting(EventHeader.byteCount..<rows.rows.lowerBound).array, plan: plan)
+        table.rows = head
+        return head
     }
 
     private func tableIDByteCount(_ type: EventType) -> Int { format.postHeaderLength(of: type) == 6 ? 4 : 6 }
-
-    private func begins(_ body: RawSpan, with head: [UInt8]) -> Bool {
-        guard body.byteCount >= head.count else { return false }
-        return body.withUnsafeBytes { body in
-            head.withUnsafeBytes { head in
-                guard let first = body.baseAddress, let second = head.baseAddress else { return head.isEmpty }
-                return memcmp(first, second, head.count) == 0
-            }
-        }
-    }
 
     /// The rows of an event that ``plan(for:)`` has read.
     @_lifetime(copy bytes)
     public func rows(of bytes: RawSpan, plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> RowReader {
         try RowReader(bytes, event: plan.event, plan: plan.plan)
+    }
+}
+
+/// The decoded head of a row event, which stands for all events that begin with the same bytes.
+package final class RowsHead {
+    /// The first of these events. Only the end of its ``RowsEvent/rows`` differs from the others.
+    package let event: RowsEvent
+    package let plan: RowPlan
+    private let type: EventType
+    /// The body up to where the rows begin.
+    private let bytes: [UInt8]
+
+    fileprivate init(_ event: RowsEvent, _ type: EventType, bytes: [UInt8], plan: RowPlan) {
+        self.event = event
+        self.plan = plan
+        self.type = type
+        self.bytes = bytes
+    }
+
+    fileprivate func begins(_ body: RawSpan, of type: EventType) -> Bool {
+        type == self.type && body.begins(with: bytes)
+    }
+
+    /// Which bytes of a whole event with this head are the rows.
+    private func rows(of event: RawSpan, _ checksum: ChecksumAlgorithm) -> Range<Int> {
+        self.event.rows.lowerBound..<event.byteCount - checksum.byteCount
+    }
+
+    /// What a whole event with this head decodes to.
+    package func decoded(_ event: RawSpan, checksum: ChecksumAlgorithm) -> RowsEvent {
+        var decoded = self.event
+        decoded.rows = rows(of: event, checksum)
+        return decoded
+    }
+
+    /// Whether a whole event with this head is known to have exactly one row: see ``RowPlan/splitOnlyRow(_:_:)``.
+    package func hasOneRow(_ event: RawSpan, checksum: ChecksumAlgorithm) -> Bool {
+        plan.splitOnlyRow(event.extracting(rows(of: event, checksum)), self.event.action) != nil
     }
 }

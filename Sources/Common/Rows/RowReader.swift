@@ -126,11 +126,12 @@ public struct RowReader: ~Copyable, ~Escapable {
         let end = end
         var at = position + image.nullByteCount
         guard at <= end else { throw truncated(at: position) }
-        let hasNull = hasNull(image, at: nullBits)
+        let raw = raw
+        let hasNull = raw.hasNull(image, at: nullBits)
         let layouts = image.layouts
         let slots = slots + firstSlot
         for index in 0..<image.columns.count {
-            if hasNull, bit(index, from: nullBits) {
+            if hasNull, raw.bit(index, from: nullBits) {
                 slots[index] = Slot(isNull: true)
                 continue
             }
@@ -138,7 +139,7 @@ public struct RowReader: ~Copyable, ~Escapable {
             if count < 0 {
                 let byteCount = 0 &- count
                 guard byteCount <= end &- at else { throw truncated(at: at) }
-                count = length(at: at, byteCount: byteCount)
+                count = raw.length(at: at, byteCount: byteCount)
                 at &+= byteCount
             }
             guard count <= end &- at else { throw truncated(at: at) }
@@ -157,68 +158,20 @@ public struct RowReader: ~Copyable, ~Escapable {
         for index in 0..<image.columns.count where image.base[index].isPlainJSON {
             json += jsonColumns(from: tableColumn, to: image.base[index].index)
             tableColumn = image.base[index].index + 1
-            slots[index].isPartial = bit(json, from: bits)
+            slots[index].isPartial = raw.bit(json, from: bits)
             json += 1
         }
     }
 
     /// Moves to the end of one image.
     private mutating func pass(_ image: RowPlan.Image) throws(CodecError) {
-        let nullBits = position
-        let end = end
-        var at = position + image.nullByteCount
-        guard at <= end else { throw truncated(at: position) }
-        if hasNull(image, at: nullBits) {
-            let layouts = image.layouts
-            for index in 0..<image.columns.count where !bit(index, from: nullBits) {
-                let layout = Int(layouts[index])
-                if layout < 0 { try passLength(at: &at, byteCount: 0 &- layout) } else { at &+= layout }
-                guard at <= end else { throw truncated(at: position) }
-            }
-        } else {
-            for index in 0..<image.steps.count {
-                let step = image.steps[index]
-                at &+= step.byteCount
-                if step.lengthByteCount > 0 { try passLength(at: &at, byteCount: step.lengthByteCount) }
-                guard at <= end else { throw truncated(at: position) }
-            }
-        }
-        position = at
+        do { position = try raw.end(of: image, at: position) } catch { throw truncated(at: error.offset) }
     }
 
-    /// Moves past a length and the bytes that it counts. The result may be beyond the end of the event; the caller checks that.
-    @inline(__always)
-    private func passLength(at offset: inout Int, byteCount: Int) throws(CodecError) {
-        guard byteCount <= end &- offset else { throw truncated(at: offset) }
-        offset &+= byteCount &+ length(at: offset, byteCount: byteCount)
-    }
-
-    /// Whether an image has a NULL, according to the bitmap at `offset`. The unused bits of the bitmap's last byte have no meaning.
-    @inline(__always)
-    private func hasNull(_ image: RowPlan.Image, at offset: Int) -> Bool {
-        let last = image.nullByteCount - 1
-        guard last >= 0 else { return false }
-        for index in 0..<last where start.load(fromByteOffset: offset + index, as: UInt8.self) != 0 { return true }
-        return start.load(fromByteOffset: offset + last, as: UInt8.self) & image.lastNullBits != 0
-    }
+    private var raw: RowBytes { RowBytes(start: start, end: end) }
 
     private func jsonColumns(from start: Int, to end: Int) -> Int {
         plan.table.columns[start..<end].count { $0.type == .json }
-    }
-
-    @inline(__always)
-    private func bit(_ index: Int, from start: Int) -> Bool {
-        bytes.unsafeLoad(fromUncheckedByteOffset: start &+ index >> 3, as: UInt8.self) >> UInt8(truncatingIfNeeded: index & 7) & 1 == 1
-    }
-
-    @inline(__always)
-    private func length(at offset: Int, byteCount: Int) -> Int {
-        switch byteCount {
-        case 1: Int(start.load(fromByteOffset: offset, as: UInt8.self))
-        case 2: Int(UInt16(littleEndian: start.loadUnaligned(fromByteOffset: offset, as: UInt16.self)))
-        // A length has up to 4 bytes.
-        default: Int(truncatingIfNeeded: littleEndian(start + offset, below8: byteCount))
-        }
     }
 
     @inline(never)

@@ -65,8 +65,8 @@ public struct RowsEvent: Hashable, Sendable {
             && (lists === other.lists || beforeColumns == other.beforeColumns && afterColumns == other.afterColumns)
     }
 
-    public var hasBefore: Bool { action != .insert }
-    public var hasAfter: Bool { action != .delete }
+    @inlinable public var hasBefore: Bool { action != .insert }
+    @inlinable public var hasAfter: Bool { action != .delete }
 
     /// What a row event of this type does; nil for every other type.
     @inlinable
@@ -155,7 +155,7 @@ public struct RowsEvent: Hashable, Sendable {
 
 extension EventHeader {
     /// The type of a row event, or for a compressed row event, its type after decompression; nil for other events.
-    public var rowsType: EventType? {
+    @inlinable public var rowsType: EventType? {
         let ordinary = CompressedEventReader.ordinaryType(of: type) ?? type
         return RowsEvent.action(of: ordinary) == nil ? nil : ordinary
     }

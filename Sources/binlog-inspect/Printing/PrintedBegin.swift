@@ -1,29 +1,57 @@
 import Common
 
-/// The last BEGIN that was printed. Most transactions begin with the same bytes as the one before.
+/// The last BEGIN that was printed. Most transactions begin with the same bytes as the one before, except for the connection, the execution
+/// time, and the microseconds of NOW(6).
 struct PrintedBegin: ~Copyable {
-    /// The event without its header and its checksum.
-    private var body = ByteSink(capacity: 256)
-    private(set) var details = ByteSink(capacity: 64)
-    private(set) var threadID: UInt64 = 0
+    /// The offset in the event of what follows the connection and the execution time.
+    private static let stateOffset = EventHeader.byteCount + 2 * MemoryLayout<UInt32>.size
+
+    /// The event from ``stateOffset`` on, without its checksum.
+    private var state = ByteSink(capacity: 256)
+    /// Which of these bytes are the microseconds; empty if there are none.
+    private var microseconds = 0..<0
+    /// The details of its line before and after the number of the connection.
+    private var beforeThread = ByteSink(capacity: 64)
+    private var afterThread = ByteSink(capacity: 64)
     private(set) var charset = Charset.unknown
 
-    /// Whether the output for an event is the same as for the last BEGIN.
-    func isEqual(to event: RawSpan, _ checksum: ChecksumAlgorithm) -> Bool {
-        let count = event.byteCount - EventHeader.byteCount - checksum.byteCount
-        guard count == body.count, count > 0 else { return false }
-        return event.extracting(EventHeader.byteCount..<EventHeader.byteCount + count).isEqual(to: body.bytes)
+    /// Appends the details of a QUERY event, if it is like the last BEGIN.
+    ///
+    /// - Returns: The connection of the event; nil if it is not like the last BEGIN.
+    func appendDetails(of event: RawSpan, _ checksum: ChecksumAlgorithm, to details: inout ByteSink) -> UInt64? {
+        let count = event.byteCount - Self.stateOffset - checksum.byteCount
+        guard count == state.count, count > 0 else { return nil }
+        let other = event.extracting(Self.stateOffset..<Self.stateOffset + count)
+        let (before, after) = (0..<microseconds.lowerBound, microseconds.upperBound..<count)
+        guard other.extracting(before).isEqual(to: state.bytes.extracting(before)),
+            other.extracting(after).isEqual(to: state.bytes.extracting(after))
+        else { return nil }
+        let thread = UInt64(UInt32(littleEndian: event.unsafeLoadUnaligned(fromByteOffset: EventHeader.byteCount, as: UInt32.self)))
+        details.append(beforeThread)
+        details.append(decimal: thread)
+        details.append(afterThread)
+        return thread
     }
 
     /// Takes an event that was decoded, and what is printed of it.
+    ///
+    /// - Parameter thread: Which bytes of `details` are the number of the connection.
     mutating func take(
-        _ event: RawSpan, _ checksum: ChecksumAlgorithm, details: borrowing ByteSink, threadID: UInt64, _ charset: Charset
+        _ event: RawSpan, _ query: borrowing QueryEvent, _ checksum: ChecksumAlgorithm, details: borrowing ByteSink, thread: Range<Int>,
+        _ charset: Charset
     ) {
-        body.removeAll()
-        body.append(event.extracting(EventHeader.byteCount..<event.byteCount - checksum.byteCount))
-        self.details.removeAll()
-        self.details.append(details)
-        self.threadID = threadID
+        state.removeAll()
+        state.append(event.extracting(Self.stateOffset..<event.byteCount - checksum.byteCount))
+        // The variables are followed by the database, a zero byte and the statement.
+        let start = state.count - query.queryByteCount - 1 - query.database.byteCount - query.statusVariables.byteCount
+        microseconds = 0..<0
+        if let variables = try? QueryStatusVariables(decoding: query.statusVariables), let range = variables.microsecondsRange {
+            microseconds = start + range.lowerBound..<start + range.upperBound
+        }
+        beforeThread.removeAll()
+        beforeThread.append(details.bytes.extracting(0..<thread.lowerBound))
+        afterThread.removeAll()
+        afterThread.append(details.bytes.extracting(thread.upperBound..<details.count))
         self.charset = charset
     }
 }

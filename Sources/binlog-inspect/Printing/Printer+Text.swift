@@ -8,8 +8,13 @@ extension Printer {
     /// Prints the line of an event in text output. With a filter for rows, only these events have a line: events with selected rows,
     /// selected statements, and events that report lost or incomplete changes.
     mutating func printEvent(_ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm) throws(CodecError) {
-        guard options.format == .text else { return }
-        if showsEveryEvent { return try printLine(header, event, place, checksum) }
+        if showsEveryEvent { try printLine(header, event, place, checksum) } else { try prepareLine(header, event, place, checksum) }
+    }
+
+    /// Writes the line of an event that a filter may select, and prints it if it does not depend on rows.
+    private mutating func prepareLine(
+        _ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm
+    ) throws(CodecError) {
         scratch.removeAll()
         let isLoss = header.type == .incident || header.type == .partialRowData
         if !isLoss {

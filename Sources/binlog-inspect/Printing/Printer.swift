@@ -195,8 +195,7 @@ struct Printer: ~Copyable {
     /// The printing of the table that an event maps or changes; nil for other events.
     mutating func table(of header: EventHeader, _ event: RawSpan) -> TablePrinting? {
         guard header.type == .tableMap || header.rowsType != nil else { return nil }
-        var reader = ByteReader(event.extracting(EventHeader.byteCount..<event.byteCount))
-        guard let id = try? reader.integer(byteCount: layout.tableIDByteCount(header.type)) else { return nil }
+        guard let id = layout.tableID(of: event, header.type) else { return nil }
         return tables.find(id)
     }
 
@@ -234,7 +233,7 @@ struct Printer: ~Copyable {
         }
         if transaction.offset == nil { transaction.offset = place?.offset }
         if transaction.time == nil { transaction.time = transaction.commitTime ?? UInt64(header.timestamp) * 1_000_000 }
-        if let place { try printEvent(header, event, place, checksum) }
+        if let place, options.format == .text { try printEvent(header, event, place, checksum) }
         if let place, header.type == .incident || header.type == .partialRowData { try takeLoss(header, event, place, checksum) }
         if RowsEvent.action(of: header.type) != nil {
             try takeRows(header, event, place, checksum)
@@ -262,7 +261,7 @@ struct Printer: ~Copyable {
         transaction.begin()
         // The event stands for BEGIN, or there is no BEGIN. So the next QUERY event does not begin another transaction.
         transaction.isAnnounced = true
-        transaction.gtid.append(contentsOf: "\(group.gtid)".utf8)
+        if options.format == .json || options.format == .history { group.gtid.appendText(to: &transaction.gtid) }
         transaction.threadID = group.threadID
         if options.format == .text || options.format == .sql { EventText.appendTransaction(group.gtid, to: &transaction.heading) }
         guard options.format == .sql, !group.flags.contains(.standalone) else { return }
@@ -304,15 +303,14 @@ struct Printer: ~Copyable {
     private mutating func takeQuery(
         _ event: RawSpan, _ header: EventHeader, _ place: Place?, _ checksum: ChecksumAlgorithm, hasLine: Bool = false
     ) throws(CodecError) {
-        if hasLine, showsEveryEvent, transaction.isAnnounced, lastBegin.isEqual(to: event, checksum) {
-            details.append(lastBegin.details)
+        if hasLine, showsEveryEvent, transaction.isAnnounced, let thread = lastBegin.appendDetails(of: event, checksum, to: &details) {
             transaction.isAnnounced = false
-            transaction.threadID = lastBegin.threadID
+            transaction.threadID = thread
             transaction.charset = lastBegin.charset
             return
         }
         let query = try QueryEvent(decoding: event, checksum: checksum)
-        if hasLine, showsEveryEvent { EventText.appendQuery(query, with: &clientText, to: &details) }
+        let thread = hasLine && showsEveryEvent ? EventText.appendQuery(query, with: &clientText, to: &details) : nil
         // Old servers do not write a GTID event before BEGIN.
         if !transaction.isAnnounced, Self.isBegin(query.query) { transaction.begin() }
         transaction.isAnnounced = false
@@ -320,8 +318,8 @@ struct Printer: ~Copyable {
         if options.format != .sql, options.format != .summary { transaction.charset = clientText.charset(of: query) }
         if options.format == .sql { return try printSQLStatement(query, header, place) }
         guard let place, options.format == .json || options.format == .text else { return }
-        if hasLine, showsEveryEvent, query.query.spells("BEGIN") {
-            lastBegin.take(event, checksum, details: details, threadID: UInt64(query.threadID), transaction.charset)
+        if let thread, query.query.spells("BEGIN") {
+            lastBegin.take(event, query, checksum, details: details, thread: thread, transaction.charset)
         }
         if renames, let kind = ChangeKind(StatementWords(query.query)), isWanted(query, kind) {
             options.rewrite.look(at: query)
@@ -423,19 +421,24 @@ struct Printer: ~Copyable {
         _ header: EventHeader, _ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm
     ) throws(CodecError) {
         guard let place else { return }
-        guard let (changes, plan) = try decoder?.plan(for: event, checksum: checksum) else { return }
-        let id = changes.tableID
+        guard let head = try decoder?.head(of: event, checksum: checksum) else { return }
+        let id = head.event.tableID
         guard let table = tables.find(id) else { throw CodecError(.invalid, at: 0, "rows of table id \(id), whose TABLE_MAP is missing") }
-        let isWanted = table.isWanted && (!selectsKinds || options.rows.wants(changes.action.kind))
-        var rows = try RowReader(event, event: changes, plan: plan)
-        switch options.format {
-        case .text: if isWanted { try printText(&rows, table) }
-        case .json: try printJSON(&rows, table, header, place, isWanted: isWanted)
-        case .sql: if isWanted { try printSQL(&rows, table) }
-        case .summary: if isWanted { try count(&rows, table, byteCount: UInt64(event.byteCount)) }
-        case .history: if isWanted { try printHistory(&rows, table, header, place) }
+        let action = head.event.action
+        let isWanted = table.isWanted && (!selectsKinds || options.rows.wants(action.kind))
+        if options.format == .summary, !hasConditions, head.hasOneRow(event, checksum: checksum) {
+            if isWanted { count(1, action, table, byteCount: event.byteCount) }
+        } else {
+            var rows = try RowReader(event, event: head.decoded(event, checksum: checksum), plan: head.plan)
+            switch options.format {
+            case .text: if isWanted { try printText(&rows, table) }
+            case .json: try printJSON(&rows, table, header, place, isWanted: isWanted)
+            case .sql: if isWanted { try printSQL(&rows, table) }
+            case .summary: if isWanted { count(try matchCount(&rows, table), action, table, byteCount: event.byteCount) }
+            case .history: if isWanted { try printHistory(&rows, table, header, place) }
+            }
         }
-        guard changes.flags.contains(.statementEnd) else { return }
+        guard head.event.flags.contains(.statementEnd) else { return }
         transaction.forgetStatement()
     }
 
@@ -453,17 +456,22 @@ struct Printer: ~Copyable {
         return matcher.matches(rows, condition)
     }
 
-    /// Counts the rows of an event that `--where` selects.
-    private mutating func count(_ rows: inout RowReader, _ table: TablePrinting, byteCount: UInt64) throws(CodecError) {
+    /// The number of rows of an event that `--where` selects.
+    private mutating func matchCount(_ rows: inout RowReader, _ table: TablePrinting) throws(CodecError) -> UInt64 {
         var count: UInt64 = 0
         if hasConditions {
             while try rows.next() { if isMatch(rows, table) { count += 1 } }
         } else {
             while try rows.nextRanges() { count += 1 }
         }
+        return count
+    }
+
+    /// Adds the selected rows of an event to the summary.
+    private mutating func count(_ count: UInt64, _ action: RowsEvent.Action, _ table: TablePrinting, byteCount: Int) {
         guard count > 0 else { return }
-        table.counts?.add(count, rows.event.action, byteCount: byteCount)
-        summary.intervals.add(rows: count, rows.event.action, at: transaction.time ?? 0)
+        table.counts?.add(count, action, byteCount: UInt64(byteCount))
+        summary.intervals.add(rows: count, action, at: transaction.time ?? 0)
     }
 }
 

@@ -61,11 +61,11 @@ struct RowSummary {
 /// Row changes of one table. One thread at a time uses it.
 final class TableCounts {
     let name: String
-    private(set) var inserts: UInt64 = 0
-    private(set) var updates: UInt64 = 0
-    private(set) var deletes: UInt64 = 0
+    @exclusivity(unchecked) private(set) var inserts: UInt64 = 0
+    @exclusivity(unchecked) private(set) var updates: UInt64 = 0
+    @exclusivity(unchecked) private(set) var deletes: UInt64 = 0
     /// The size of its row events, with their headers.
-    private(set) var byteCount: UInt64 = 0
+    @exclusivity(unchecked) private(set) var byteCount: UInt64 = 0
 
     var rows: UInt64 { inserts + updates + deletes }
 

@@ -15,16 +15,17 @@ struct EventText {
 
     /// The columns that every event has, before its details.
     struct Columns: ~Copyable {
-        /// The name of each type, with spaces around it.
-        private static let types = ColumnLabels(
-            (UInt8.min...UInt8.max).map { number in
-                var name = ByteSink(capacity: 64)
-                name.append("  ")
-                name.append(text: EventType(rawValue: number).description)
-                name.pad(from: 0, to: 2 + typeWidth)
-                name.append("  ")
-                return name.bytes.array
-            }, separator: [])
+        /// The name of each type, with spaces around it. All have room in 32 bytes, which are copied without a call.
+        private static let types: [(text: SIMD32<UInt8>, count: Int)] = (UInt8.min...UInt8.max).map { number in
+            var name = ByteSink(capacity: 64)
+            name.append("  ")
+            name.append(text: EventType(rawValue: number).description)
+            name.pad(from: 0, to: 2 + typeWidth)
+            name.append("  ")
+            var text = SIMD32<UInt8>()
+            withUnsafeMutableBytes(of: &text) { $0.copyMemory(from: name.unsafeBytes) }
+            return (text, name.count)
+        }
 
         private let types = Self.types
         /// The time and the server of the last event. Events next to each other often have the same.
@@ -42,10 +43,15 @@ struct EventText {
             }
             if origin.count == 0 || header.timestamp != timestamp || header.serverID != serverID { makeOrigin(header) }
             bytes.append(origin)
-            types.append(Int(header.type.rawValue), isFirst: true, to: &bytes)
+            let name = types[Int(header.type.rawValue)]
+            _ = bytes.append(capacity: name.text.scalarCount) { space in
+                space.storeBytes(of: name.text, as: SIMD32<UInt8>.self)
+                return name.count
+            }
             bytes.append(decimal: UInt64(header.eventLength), column: sizeWidth)
         }
 
+        @inline(never)
         private mutating func makeOrigin(_ header: EventHeader) {
             timestamp = header.timestamp
             serverID = header.serverID
@@ -183,7 +189,13 @@ struct EventText {
         bytes.append("\n")
     }
 
-    static func append(_ gtid: MariaDBGTID, to bytes: inout ByteSink) { bytes.append(text: "\(gtid)") }
+    static func append(_ gtid: MariaDBGTID, to bytes: inout ByteSink) {
+        bytes.append(decimal: gtid.domain)
+        bytes.append("-")
+        bytes.append(decimal: gtid.server)
+        bytes.append("-")
+        bytes.append(decimal: gtid.sequence)
+    }
 
     private static func append(_ gtid: GTID?, to bytes: inout ByteSink) {
         if let gtid { bytes.append(gtid) } else { bytes.append("anonymous") }
@@ -201,9 +213,11 @@ struct EventText {
         appendQuery(try QueryEvent(decoding: reader.event, checksum: .none), with: &texts, to: &bytes)
     }
 
+    /// - Returns: Which of the bytes are the number of the thread, if the sink has no drain.
+    @discardableResult
     static func appendQuery(
         _ query: borrowing QueryEvent, behind separator: StaticString = "  ", with texts: inout ClientText, to bytes: inout ByteSink
-    ) {
+    ) -> Range<Int> {
         bytes.append(separator)
         if query.database.byteCount > 0 {
             bytes.append("db=")
@@ -211,13 +225,16 @@ struct EventText {
             bytes.append(" ")
         }
         bytes.append("thread=")
+        let start = bytes.count
         bytes.append(decimal: query.threadID)
+        let thread = start..<max(start, bytes.count)
         if query.errorCode != 0 {
             bytes.append(" error=")
             bytes.append(decimal: query.errorCode)
         }
         bytes.append(" ")
         texts.append(statement: query.query, in: texts.charset(of: query), to: &bytes)
+        return thread
     }
 
     private static func appendXAPrepare(_ head: RawSpan, _ checksum: ChecksumAlgorithm, to bytes: inout ByteSink) throws(CodecError) {

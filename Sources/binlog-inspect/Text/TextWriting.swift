@@ -68,8 +68,9 @@ extension ByteSink {
     }
 
     fileprivate mutating func append(fraction microseconds: UInt64) {
-        append(UInt8(ascii: "."))
-        append(zeroPadded: microseconds % 1_000_000, width: 6)
+        // The 1 before the six digits keeps their zeros, and is then replaced with the point.
+        append(decimal: 1_000_000 + microseconds % 1_000_000, column: 7)
+        overwrite(count - 7..<count - 6) { $0[0] = UInt8(ascii: ".") }
         append(UInt8(ascii: "Z"))
     }
 

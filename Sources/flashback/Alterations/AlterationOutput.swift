@@ -37,7 +37,7 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     static var takesTables: Bool { false }
     static var takesMigratedRows: Bool { false }
     mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() {}
     mutating func move(to place: EventPlace) { self.place = place }
 

@@ -96,8 +96,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
 
     mutating func beginStatement() { rowEvents?.beginStatement() }
 
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {
-        rowEvents?.addTable(event, id: map.tableID, checksum: checksum)
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {
+        rowEvents?.addTable(event, id: id, checksum: checksum)
     }
 
     mutating func move(to place: EventPlace) { self.place = place }

@@ -62,7 +62,7 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
 
     mutating func enter(_ format: FileFormat) { knownPlan = nil }
     mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() {}
 
     mutating func undo(

@@ -5,7 +5,7 @@ import ToolArguments
 final class BinlogFile: @unchecked Sendable {  // Only the thread whose turn it is uses it.
     private var file: OutputFile
     private var format: FormatDescriptionEvent?
-    private var xid: UInt64 = 0
+    @exclusivity(unchecked) private var xid: UInt64 = 0
 
     init(_ file: consuming OutputFile) { self.file = file }
 
@@ -38,12 +38,13 @@ final class BinlogFile: @unchecked Sendable {  // Only the thread whose turn it 
     func append(_ events: inout ByteSink, of format: FileFormat) throws(ToolError) {
         try enter(format)
         let trailer = Self.checksum(format).byteCount
+        let offset = file.count
         events.overwrite(0..<events.count) { bytes in
             var start = 0
             while start < bytes.count {
                 let length = bytes.loadUnaligned(fromByteOffset: start + EventHeader.eventLengthOffset, as: UInt32.self)
                 let end = start + Int(UInt32(littleEndian: length))
-                complete(UnsafeMutableRawBufferPointer(rebasing: bytes[start..<end]), at: file.count + UInt64(start), trailer: trailer)
+                complete(UnsafeMutableRawBufferPointer(rebasing: bytes[start..<end]), at: offset + UInt64(start), trailer: trailer)
                 start = end
             }
         }

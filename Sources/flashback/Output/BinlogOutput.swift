@@ -58,7 +58,7 @@ struct BinlogOutput: SharedOutput, ~Copyable {
         isInStatement = false
     }
 
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {
         let start = tables.count
         tables.append(event.extracting(0..<event.byteCount - checksum.byteCount))
         Self.appendRoom(for: self.checksum, to: &tables)
@@ -100,7 +100,7 @@ struct BinlogOutput: SharedOutput, ~Copyable {
         endStatement()
         guard isInTransaction else { return }
         isInTransaction = false
-        append(xidEvent)
+        Self.append(xidEvent, timestamp: timestamp, serverID: serverID, to: &sink)
     }
 
     mutating func makeRoom() throws(ToolError) {
@@ -147,11 +147,11 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     private mutating func beginTransaction() {
         guard !isInTransaction else { return }
         isInTransaction = true
-        append(beginEvent)
+        Self.append(beginEvent, timestamp: timestamp, serverID: serverID, to: &sink)
     }
 
-    /// Appends a new event with the timestamp of the last one.
-    private mutating func append(_ event: [UInt8]) {
+    /// Appends a new event with a timestamp and a server id.
+    private static func append(_ event: [UInt8], timestamp: UInt32, serverID: UInt32, to sink: inout ByteSink) {
         let start = sink.count
         sink.append(contentsOf: event)
         sink.overwrite(start..<sink.count) {

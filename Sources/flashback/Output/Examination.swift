@@ -36,7 +36,7 @@ struct Examination: SharedOutput, ~Copyable {
 
     static var takesTables: Bool { false }
     mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() throws(ToolError) { if let error = queue.error { throw error } }
     mutating func move(to place: EventPlace) { findings.place = place }
     mutating func keepRows(of table: TableMapEvent) { findings.keptTables.insert("`\(table.database)`.`\(table.table)`") }
@@ -44,13 +44,12 @@ struct Examination: SharedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        let (changes, rowPlan) = plan
         findings.noteEvent()
-        if table?.plan !== rowPlan {
+        if table?.plan !== plan.plan {
             table = RowExamination(
-                rowPlan, at: findings.place?.order ?? 0, serverVersion: serverVersion, isForSQL: isForSQL, schema: schema)
+                plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, isForSQL: isForSQL, schema: schema)
         }
-        guard try table?.examine(event, changes, findings) ?? true else { return }
+        guard try table?.examine(event, plan.event, findings) ?? true else { return }
         try reversal.check(event, header, plan)
     }
 

@@ -3,7 +3,7 @@ import ToolArguments
 
 /// Takes the changes to undo, from the last transaction to the first.
 protocol ReversedOutput: ~Copyable {
-    /// Whether it uses ``addTable(_:_:checksum:)``.
+    /// Whether it uses ``addTable(_:id:checksum:)``.
     static var takesTables: Bool { get }
     /// Whether it takes the rows of a table that was altered as they would be today; see ``TableMigration``. Otherwise it takes them as they
     /// are in the log.
@@ -13,7 +13,7 @@ protocol ReversedOutput: ~Copyable {
     /// Begins a statement. The row events that follow belong to it.
     mutating func beginStatement()
     /// Takes a TABLE_MAP event of the statement, if the table is selected.
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm)
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm)
     /// Writes the output up to now if there is much of it. This is called before each row event.
     mutating func makeRoom() throws(ToolError)
     /// Takes a row event of the statement, which is to be undone.

@@ -68,6 +68,18 @@ struct BlockList: Sendable {
         passed = (passed.upperBound == offset ? passed.lowerBound : offset)..<offset + UInt64(header.eventLength)
     }
 
+    /// Takes all events of the next wanted transaction at once, if they follow the last block and fit into it.
+    ///
+    /// - Returns: false if the events must be taken one by one.
+    mutating func takeWhole(byteCount length: Int, largestEvent largest: Int, at offset: UInt64) -> Bool {
+        guard open.offset + UInt64(open.length) == offset, open.input === input, open.length + length <= blockBytes else { return false }
+        open.length += length
+        byteCount += length
+        largestEvent = max(largestEvent, largest)
+        if !openTables.isEmpty { openTables.removeAll(keepingCapacity: true) }
+        return true
+    }
+
     /// Takes the next wanted event.
     mutating func take(_ header: EventHeader, at offset: UInt64, endsStatement: Bool) {
         let length = Int(header.eventLength)

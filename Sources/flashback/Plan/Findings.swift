@@ -7,23 +7,23 @@ final class Findings: @unchecked Sendable {
     // One thread at a time uses it: the thread that works on the stretch, the thread whose turn it is, and last the one that joined them.
 
     /// The place of the event that is examined.
-    var place: EventPlace?
+    @exclusivity(unchecked) var place: EventPlace?
     /// Tables with rows that are kept because `--where` does not select them.
     var keptTables: Set<String> = []
     /// Tables that SQL changes in the ``WriterZone``.
     var zonedTables: Set<String> = []
 
-    private var blockers: [Verdict.Blocker] = []
+    @exclusivity(unchecked) private var blockers: [Verdict.Blocker] = []
     /// Blockers that are only counted.
     private var untoldCount = 0
     /// How many blockers of either kind were found up to the end of each stretch.
     private var stretchEnds: [(blockers: Int, untold: Int)] = []
     /// The index of the first blocker that does not have the GTID of its transaction yet.
-    private var firstUnnamed = 0
+    @exclusivity(unchecked) private var firstUnnamed = 0
     private var warnings: [String] = []
-    private var transactionCount: UInt64 = 0
-    private var eventCount: UInt64 = 0
-    private var hasEvents = false
+    @exclusivity(unchecked) private var transactionCount: UInt64 = 0
+    @exclusivity(unchecked) private var eventCount: UInt64 = 0
+    @exclusivity(unchecked) private var hasEvents = false
 
     func block(_ obstacle: Obstacle) {
         guard blockers.count < Verdict.maxBlockers else { return untoldCount += 1 }

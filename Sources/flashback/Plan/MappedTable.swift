@@ -15,25 +15,27 @@ final class MappedTable {
     let cascadeTargets: Set<String>
     /// Whether the binlog names all columns.
     let knowsNames: Bool
+    /// See ``TableMapEvent/hasGeneratedKey``. It is needed for every event, and reading it from ``map`` would copy that.
+    let hasGeneratedKey: Bool
     /// Whether it is the table in which `--apply` keeps its runs.
     let isOfRuns: Bool
     /// The rows that the filters select.
     let rows: WantedRows
     let isWanted: Bool
     /// The number of undone tables when a kept change of this table was last compared with them.
-    var comparedCount = 0
+    @exclusivity(unchecked) var comparedCount = 0
     /// Whether something is undone in it.
-    var isUndone = false
+    @exclusivity(unchecked) var isUndone = false
     /// Whether rows are deleted from it, to undo their INSERT.
-    var isEmptied = false
+    @exclusivity(unchecked) var isEmptied = false
     /// Whether rows are put back into it.
-    var isRefilled = false
+    @exclusivity(unchecked) var isRefilled = false
     /// The type and the head of the last row event, up to its rows.
-    var lastType = EventType.unknown
-    var lastHead: [UInt8] = []
-    var lastObstacles: [Obstacle] = []
+    @exclusivity(unchecked) var lastType = EventType.unknown
+    @exclusivity(unchecked) var lastHead: [UInt8] = []
+    @exclusivity(unchecked) var lastObstacles: [Obstacle] = []
     /// Warnings to report when an event with this head is undone.
-    var newWarnings: [String] = []
+    @exclusivity(unchecked) var newWarnings: [String] = []
 
     init(
         _ map: TableMapEvent, body: [UInt8], match: SchemaStore.Match?, foreignKeys: [(child: String, key: ForeignKey)],
@@ -46,9 +48,18 @@ final class MappedTable {
         self.foreignKeys = foreignKeys
         self.cascadeTargets = cascadeTargets
         knowsNames = UndoTable.knowsNames(of: map)
+        hasGeneratedKey = map.hasGeneratedKey
         isOfRuns = RunProgress.isTable(map)
         self.rows = rows
         isWanted = if case .nothing = rows { false } else { true }
+    }
+
+    /// Whether a TABLE_MAP event without its header and checksum has the same bytes as that of this table.
+    func has(body other: RawSpan) -> Bool { other.byteCount == body.count && other.begins(with: body) }
+
+    /// Whether a row event has the same head as the last one.
+    func hasLastHead(_ type: EventType, _ event: RawSpan) -> Bool {
+        type == lastType && event.extracting(droppingFirst: EventHeader.byteCount).begins(with: lastHead)
     }
 
     /// Whether a schema describes the table.

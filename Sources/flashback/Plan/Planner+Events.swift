@@ -34,13 +34,26 @@ extension Planner {
         try take(header, walk.reader.head, at: walk.reader.offset, input)
     }
 
-    /// Takes an event of a plain transaction.
-    mutating func takePlain(_ header: EventHeader, _ event: RawSpan, at offset: UInt64, _ input: PlannedInput) throws(CodecError) {
-        guard !transaction.isKept || !undone.isEmpty else { return }
-        if header.type == .tableMap || header.type == .xid || header.rowsType != nil {
-            try take(header, event, at: offset, input)
-        } else if !transaction.isKept {
-            list.blocks.take(header, at: offset, endsStatement: false)
+    /// Judges the events of a plain transaction, and lists them if it is to be undone.
+    ///
+    /// - Parameters:
+    ///   - cursor: is before the first event. After an error, it is at the event that has caused it.
+    ///   - start: the offset of the first event in the file.
+    mutating func takePlain(_ cursor: inout EventCursor, at start: UInt64, _ input: PlannedInput) throws(CodecError) {
+        let (layout, checksum) = (format.layout, format.checksum)
+        var listing = cursor
+        var largest = 0
+        while let header = try cursor.next() {
+            guard !transaction.isKept || !undone.isEmpty else { return }
+            largest = max(largest, Int(header.eventLength))
+            guard header.type == .tableMap || header.type == .xid || header.rowsType != nil else { continue }
+            let endsStatement = header.endsStatement(cursor.event, layout, checksum)
+            try check(header, cursor.event, at: start + UInt64(cursor.start), layout, checksum, endsStatement: endsStatement, input)
+        }
+        guard !transaction.isKept, !list.blocks.takeWhole(byteCount: cursor.start, largestEvent: largest, at: start) else { return }
+        while let header = try listing.next() {
+            list.blocks.take(
+                header, at: start + UInt64(listing.start), endsStatement: header.endsStatement(listing.event, layout, checksum))
         }
     }
 

@@ -10,7 +10,7 @@ extension Planner {
         var reader = ByteReader(body)
         let id = try reader.integer(byteCount: idByteCount)
         let known = tables.find(id)
-        if let known, known.body.count == body.byteCount, body.begins(with: known.body, at: 0) { return tables.map(id) }
+        if known?.has(body: body) == true { return tables.map(id) }
         if known != nil, tables.isMapped(id) {
             block(at: offset, input, "two tables have the id \(id) in one statement")
         }
@@ -58,7 +58,7 @@ extension Planner {
         guard table.isWanted, !transaction.isKept else {
             return noteKept(table, type, head, layout, at: offset, input, isSelected: isSelected)
         }
-        if table.lastType != header.type || !head.begins(with: table.lastHead, at: EventHeader.byteCount) {
+        if !table.hasLastHead(header.type, head) {
             let event = try RowsEvent(
                 decodingHead: head, checksum: checksum, postHeaderLength: layout.tableIDByteCount(type) == 4 ? 6 : nil)
             table.lastType = header.type
@@ -74,7 +74,8 @@ extension Planner {
             table.newWarnings.removeAll()
         }
         if needsNames { checkSQL(table, at: offset, input) }
-        if table.map.hasGeneratedKey, !needsNames, !options.comparesRows, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
+        if table.hasGeneratedKey, !needsNames, !options.comparesRows, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
+        guard !table.lastObstacles.isEmpty else { return }
         for obstacle in table.lastObstacles { block(at: offset, input, obstacle.reason, needsSchema: obstacle.needsSchema) }
     }
 
@@ -124,7 +125,12 @@ extension Planner {
     /// Checks what the statement may have changed without a row event. MariaDB maps each table that a foreign key may change or a trigger
     /// may write to, but does not log the changes by foreign keys.
     mutating func endStatement(at offset: UInt64, _ input: PlannedInput) {
-        for id in tables.mayCascade ? tables.unchanged : [] {
+        if tables.mayCascade, tables.hasUnchanged { checkUnchanged(at: offset, input) }
+        tables.endStatement()
+    }
+
+    private mutating func checkUnchanged(at offset: UInt64, _ input: PlannedInput) {
+        for id in tables.unchanged {
             guard let table = tables.find(id), table.isWanted else { continue }
             // If its own foreign keys are known, they were checked.
             if table.isDescribed, schema?.knowsOwnForeignKeys == true { continue }
@@ -134,7 +140,6 @@ extension Planner {
                     + "not log",
                 needsSchema: true)
         }
-        tables.endStatement()
     }
 
     // MARK: - Rows that are kept
@@ -221,13 +226,5 @@ extension Planner {
         guard let (_, name) = isUnknown else { return nil }
         return Obstacle(
             reason: "a change of \(table.name) does not hold `\(name)`, which --where needs: binlog_row_image was not FULL")
-    }
-}
-
-extension RawSpan {
-    /// Whether the bytes from `offset` on begin with others.
-    fileprivate func begins(with bytes: [UInt8], at offset: Int) -> Bool {
-        guard byteCount - offset >= bytes.count else { return false }
-        return extracting(offset..<offset + bytes.count).isEqual(to: bytes.span.bytes)
     }
 }

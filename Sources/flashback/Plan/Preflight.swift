@@ -236,9 +236,7 @@ struct Preflight: ~Copyable {
             var cursor = EventCursor(walk.reader.ahead.extracting(0..<plain.byteCount))
             do throws(CodecError) {
                 try order.take(head.gtid)
-                while let header = try cursor.next() {
-                    try planner.takePlain(header, cursor.event, at: start + UInt64(cursor.start), input)
-                }
+                try planner.takePlain(&cursor, at: start, input)
             } catch {
                 var damage = walk.reader.damage(error.reason, at: start + UInt64(cursor.start))
                 if error.code == .unsupported { damage.code = .failure }

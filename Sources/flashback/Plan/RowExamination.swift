@@ -13,8 +13,8 @@ final class RowExamination {
     private let jsonColumns: Set<Int>
     /// Columns that may hold the end of a row version, if no schema says whether the table is system-versioned.
     private let endColumns: [Int]
-    /// The head of the last event without an obstacle.
-    private var last: (action: RowsEvent.Action, flags: RowsEvent.Flags, before: [UInt8], after: [UInt8])?
+    /// The head of the last event without an obstacle, and whether its rows may have one. All events of a plan have the same columns.
+    @exclusivity(unchecked) private var last: (action: RowsEvent.Action, flags: RowsEvent.Flags, needsRows: Bool)?
 
     /// - Parameter order: The place in the log of the TABLE_MAP event.
     init(_ plan: RowPlan, at order: UInt64, serverVersion: String, isForSQL: Bool, schema: SchemaStore?) {
@@ -33,27 +33,23 @@ final class RowExamination {
 
     /// Reports the obstacles to undoing an event. Returns whether it can be reversed.
     func examine(_ bytes: RawSpan, _ event: RowsEvent, _ findings: Findings) throws(CodecError) -> Bool {
-        if !isLikeLast(event) {
-            if let obstacle = Obstacle.find(event, plan.table, isMariaDB: isMariaDB, isDescribed: isDescribed) {
-                findings.block(obstacle)
-                return false
-            }
-            if plan.table.dependsOnTimeZone { findings.zonedTables.insert("`\(plan.table.database)`.`\(plan.table.table)`") }
-            let found = cascades.find(event)
-            for obstacle in found.obstacles { findings.block(obstacle) }
-            for warning in found.warnings { findings.warn(warning) }
-            if found.obstacles.isEmpty { last = (event.action, event.flags, event.beforeColumns, event.afterColumns) }
+        if let last, last.action == event.action, last.flags == event.flags {
+            if last.needsRows { try examineRows(bytes, event, cascades.hiddenUpdates(of: event), findings) }
+            return true
         }
+        if let obstacle = Obstacle.find(event, plan.table, isMariaDB: isMariaDB, isDescribed: isDescribed) {
+            findings.block(obstacle)
+            return false
+        }
+        if plan.table.dependsOnTimeZone { findings.zonedTables.insert("`\(plan.table.database)`.`\(plan.table.table)`") }
+        let found = cascades.find(event)
+        for obstacle in found.obstacles { findings.block(obstacle) }
+        for warning in found.warnings { findings.warn(warning) }
         let keys = cascades.hiddenUpdates(of: event)
-        if !keys.isEmpty || !jsonColumns.isEmpty || !endColumns.isEmpty { try examineRows(bytes, event, keys, findings) }
+        let needsRows = !keys.isEmpty || !jsonColumns.isEmpty || !endColumns.isEmpty
+        if found.obstacles.isEmpty { last = (event.action, event.flags, needsRows) }
+        if needsRows { try examineRows(bytes, event, keys, findings) }
         return true
-    }
-
-    /// Whether an event with the same head had no obstacle.
-    private func isLikeLast(_ event: RowsEvent) -> Bool {
-        guard let last else { return false }
-        return last.action == event.action && last.flags == event.flags && last.before == event.beforeColumns
-            && last.after == event.afterColumns
     }
 
     /// Examines each row, and reports each obstacle once for the event.

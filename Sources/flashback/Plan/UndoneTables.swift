@@ -65,9 +65,9 @@ struct UndoneTables {
 struct MappedTables {
     private var known = TableCache<MappedTable>(maxCount: RowDecoder.maxTables, maxWeight: RowDecoder.maxColumns)
     /// The ids that the open statement has mapped.
-    private(set) var ofStatement: [UInt64] = []
+    private var ofStatement = TableIDs()
     /// MariaDB: the ids with rows in the open statement, and whether foreign keys may have changed other rows because of them.
-    private var changed: [UInt64] = []
+    private var changed = TableIDs()
     private(set) var mayCascade = false
 
     mutating func removeAll() { known.removeAll() }
@@ -75,7 +75,7 @@ struct MappedTables {
     func isMapped(_ id: UInt64) -> Bool { ofStatement.contains(id) }
 
     /// Notes that the statement maps a table that is known.
-    mutating func map(_ id: UInt64) { if !ofStatement.contains(id) { ofStatement.append(id) } }
+    mutating func map(_ id: UInt64) { ofStatement.insert(id) }
 
     mutating func map(_ table: MappedTable, _ id: UInt64) {
         known.insert(table, for: id, weight: table.map.columns.count)
@@ -84,17 +84,18 @@ struct MappedTables {
 
     /// Notes rows of a table.
     mutating func change(_ id: UInt64, mayCascade: Bool) {
-        if changed.last != id { changed.append(id) }
+        changed.insert(id)
         self.mayCascade = mayCascade
     }
 
     /// The ids of tables that the statement maps, but does not change.
-    var unchanged: [UInt64] { ofStatement.filter { !changed.contains($0) } }
+    var unchanged: [UInt64] { ofStatement.all.filter { !changed.contains($0) } }
+    /// Whether there may be such tables. Only tables that are mapped can be changed.
+    var hasUnchanged: Bool { changed.count < ofStatement.count }
 
     mutating func endStatement() {
-        // This runs at each event that may end a statement, and usually no statement is open.
-        if !ofStatement.isEmpty { ofStatement.removeAll(keepingCapacity: true) }
-        if !changed.isEmpty { changed.removeAll(keepingCapacity: true) }
+        ofStatement.removeAll()
+        changed.removeAll()
         mayCascade = false
     }
 }

@@ -94,18 +94,20 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     /// Whether the current block ends inside a statement that continues in the block that was read before.
     private var isStatementBegun = false
     /// The tables of the statement that were passed on.
-    private var statementTables: [UInt64] = []
+    private var statementTables = TableIDs()
     /// The table of the last TABLE_MAP. Small transactions often map the same one.
     private var lastTable = JudgedTable()
 
     private struct JudgedTable {
         var id: UInt64?
-        /// Nil if its changes are not undone.
-        var wanted: TableMapEvent?
+        /// Whether its changes are undone.
+        var isWanted = false
         var migration: TableMigration?
     }
 
-    private var verdict: (plan: RowPlan, isWanted: Bool)?
+    /// The plan of the last rows, and whether these are undone.
+    private var lastPlan: RowPlan?
+    private var isLastPlanWanted = false
     /// The condition of `--where` for the rows of the last plan.
     private var condition: TableCondition?
     /// The conditions for all plans of the file, because it takes time to create them. The plans are kept as well. Otherwise a new plan
@@ -163,7 +165,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         decoder = RowDecoder(format: next.description, namesLabels: true)
         layout = next.layout
         isMariaDB = next.isMariaDB
-        verdict = nil
+        lastPlan = nil
         conditions.removeAll()
         migrations.enter(next)
         try output.enter(next)
@@ -213,9 +215,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                     statement = event.statement
                     output.endStatement()
                     output.beginStatement()
-                    if !statementTables.isEmpty { statementTables.removeAll(keepingCapacity: true) }
+                    statementTables.removeAll()
                     if statement == 0 { try addTables(tables, checksum) }
-                    try addTables(of: events[...index], in: bytes, checksum)
+                    try addTables(of: index, events, in: bytes, checksum)
                 }
             } catch { throw Self.damage(error, at: event.start) }
             if event.kind == .rows || event.kind == .payload, let source {
@@ -231,9 +233,6 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private func events(in bytes: RawSpan, _ checksum: ChecksumAlgorithm) throws(ToolError) -> ([Event], Int32) {
         var events: [Event] = []
         var statement: Int32 = 0
-        /// The bytes of the last statement that does not end a transaction. Most of these statements are a BEGIN with the same bytes, which
-        /// need not be decoded again.
-        var begin = 0..<0
         var cursor = EventCursor(bytes)
         do throws(CodecError) {
             while let header = try cursor.next() {
@@ -244,13 +243,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 case .transactionPayload: kind = .payload
                 case .gtid, .anonymousGTID, .gtidTagged, .mariaDBGTID: kind = .gtid
                 case .query:
-                    let start = cursor.start + EventHeader.byteCount
-                    let body = start..<max(start, cursor.start + cursor.event.byteCount - checksum.byteCount)
-                    if !begin.isEmpty, bytes.extracting(body).isEqual(to: bytes.extracting(begin)) { continue }
-                    guard header.endsTransaction(cursor.event, checksum) else {
-                        begin = body
-                        continue
-                    }
+                    guard header.endsTransaction(cursor.event, checksum) else { continue }
                     endsStatement = true
                     kind = .end
                 default:
@@ -270,12 +263,12 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     // MARK: - Tables
 
-    /// Adds the TABLE_MAP events of the last event's statement.
-    private mutating func addTables(of events: ArraySlice<Event>, in bytes: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
-        guard let last = events.last else { return }
-        var first = events.endIndex
-        while first > events.startIndex, events[first - 1].statement == last.statement { first -= 1 }
-        for event in events[first...] where event.kind == .table {
+    /// Adds the TABLE_MAP events of the statement of the event at `index`.
+    private mutating func addTables(of index: Int, _ events: [Event], in bytes: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
+        var first = index
+        while first > 0, events[first - 1].statement == events[index].statement { first -= 1 }
+        for earlier in first..<index where events[earlier].kind == .table {
+            let event = events[earlier]
             try addTable(bytes.extracting(event.start..<event.start + event.length), checksum)
         }
     }
@@ -299,18 +292,17 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         let known = try decoder.knownTable(event, checksum: checksum)
         if known != nil, !Output.takesTables { return }
         if known == nil || known != lastTable.id { lastTable = try decodeTable(event, checksum) }
-        guard let map = lastTable.wanted, !statementTables.contains(map.tableID) else { return }
-        statementTables.append(map.tableID)
-        guard let migration = lastTable.migration else { return output.addTable(event, map, checksum: checksum) }
+        guard lastTable.isWanted, let id = lastTable.id, statementTables.insert(id) else { return }
+        guard let migration = lastTable.migration else { return output.addTable(event, id: id, checksum: checksum) }
         let today = migration.tableMapEvent(try EventHeader(decoding: event), tableIDByteCount: layout.tableIDByteCount(.tableMap))
-        output.addTable(today.span.bytes, migration.map, checksum: .none)
+        output.addTable(today.span.bytes, id: migration.map.tableID, checksum: .none)
     }
 
     private mutating func decodeTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) -> JudgedTable {
         let map = try decoder.addTable(event, checksum: checksum) { [definitions, order] in definitions.complete(&$0, at: order) }
         guard isWanted(map) else { return JudgedTable(id: map.tableID) }
         let migrates = Output.takesTables && Output.takesMigratedRows && map.fate != nil
-        return JudgedTable(id: map.tableID, wanted: map, migration: migrates ? migrations.migration(of: map) : nil)
+        return JudgedTable(id: map.tableID, isWanted: true, migration: migrates ? migrations.migration(of: map) : nil)
     }
 
     // MARK: - Rows
@@ -329,10 +321,17 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     }
 
     private mutating func undo(_ event: RawSpan, _ header: EventHeader, _ checksum: ChecksumAlgorithm) throws(ToolError) {
-        let found: (event: RowsEvent, plan: RowPlan)?
-        do throws(CodecError) { found = try decoder.plan(for: event, checksum: checksum) } catch { throw Self.damage(error) }
-        guard let plan = found, isWanted(plan.event, plan.plan) else { return }
-        guard hasConditions, let condition else { return try undo(event, header, plan) }
+        let found: RowsHead?
+        do throws(CodecError) { found = try decoder.head(of: event, checksum: checksum) } catch { throw Self.damage(error) }
+        guard let head = found, isWanted(head) else { return }
+        guard hasConditions, let condition else { return try undo(event, header, (head.decoded(event, checksum: checksum), head.plan)) }
+        try undo(event, header, (head.decoded(event, checksum: checksum), head.plan), where: condition)
+    }
+
+    /// Undoes the rows that `--where` selects.
+    private mutating func undo(
+        _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan), where condition: TableCondition
+    ) throws(ToolError) {
         let selector = selector
         let answer: RowSelection.Answer
         do throws(CodecError) { answer = try selector.rows.take(from: event, plan, condition) } catch { throw Self.damage(error) }
@@ -383,14 +382,17 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     /// The error for damaged bytes, without their place.
     private static func damage(_ error: CodecError) -> ToolError { ToolError(.damaged, file: "", error.reason) }
 
-    private mutating func isWanted(_ event: RowsEvent, _ plan: RowPlan) -> Bool {
-        if verdict?.plan !== plan {
-            let isWanted = isWanted(plan.table)
-            condition = isWanted && hasConditions ? condition(of: plan) : nil
-            migration = isWanted && Output.takesMigratedRows ? migrations.migration(of: plan.table) : nil
-            verdict = (plan, isWanted && (condition != nil || !hasConditions))
-        }
-        return verdict?.isWanted == true && (!selectsKinds || filter.wants(ChangeKind(event.action)))
+    private mutating func isWanted(_ head: RowsHead) -> Bool {
+        if lastPlan !== head.plan { judge(head.plan) }
+        return isLastPlanWanted && (!selectsKinds || filter.wants(ChangeKind(head.event.action)))
+    }
+
+    private mutating func judge(_ plan: RowPlan) {
+        let isWanted = isWanted(plan.table)
+        condition = isWanted && hasConditions ? condition(of: plan) : nil
+        migration = isWanted && Output.takesMigratedRows ? migrations.migration(of: plan.table) : nil
+        lastPlan = plan
+        isLastPlanWanted = isWanted && (condition != nil || !hasConditions)
     }
 
     private mutating func condition(of plan: RowPlan) -> TableCondition? {

@@ -30,10 +30,9 @@ struct RowsReversal: ~Copyable {
         let bitmapByteCount = (plan.event.columnCount + 7) / 8
         let isUpdate = plan.event.hasBefore && plan.event.hasAfter
         let bitmaps = plan.event.rows.lowerBound - bitmapByteCount * (isUpdate ? 2 : 1)
-        sink.append(bytes.extracting(0..<bitmaps))
+        sink.append(bytes.extracting(0..<bitmaps + bitmapByteCount))
         // The columns of the before image are used for both images: columns that are missing in the after image have not changed.
-        sink.append(contentsOf: plan.event.beforeColumns)
-        if isUpdate { sink.append(contentsOf: plan.event.beforeColumns) }
+        if isUpdate { sink.append(bytes.extracting(bitmaps..<bitmaps + bitmapByteCount)) }
         if Self.isToBeCompleted(plan.event) {
             try appendCompletedRows(bytes, plan, into: &sink)
         } else {
@@ -61,8 +60,10 @@ struct RowsReversal: ~Copyable {
     /// - Throws: ``CodecError`` if that would throw.
     mutating func check(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
         _ = try Self.reversed(header.type)
+        let isToBeCompleted = Self.isToBeCompleted(plan.event)
+        if !isToBeCompleted, plan.plan.splitOnlyRow(bytes.extracting(plan.event.rows), plan.event.action) != nil { return }
         var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
-        if Self.isToBeCompleted(plan.event) {
+        if isToBeCompleted {
             while try rows.next() {
                 try rows.appendCompletedAfter(to: &scratch)
                 scratch.removeAll(keeping: Self.maxKeptBytes)
@@ -98,6 +99,11 @@ struct RowsReversal: ~Copyable {
     /// Each row keeps its length, so its place is known: the first row is at the end.
     private func appendRows(_ bytes: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), into sink: inout ByteSink) throws(CodecError) {
         let count = plan.event.rows.count
+        let all = bytes.extracting(plan.event.rows)
+        if let middle = plan.plan.splitOnlyRow(all, plan.event.action) {
+            sink.append(all.extracting(middle..<count))
+            return sink.append(all.extracting(0..<middle))
+        }
         _ = try sink.append(capacity: count) { space throws(CodecError) in
             var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
             var end = count

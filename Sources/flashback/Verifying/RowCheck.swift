@@ -28,7 +28,7 @@ struct CheckOutput<Check: RowCheck & ~Copyable>: ReversedOutput, ~Copyable {
 
     mutating func enter(_ format: FileFormat) { tables.removeAll() }
     mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func move(to place: EventPlace) { self.place = place }
     mutating func endStatement() {}
     mutating func endTransaction() {}

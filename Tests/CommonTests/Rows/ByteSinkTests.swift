@@ -46,14 +46,32 @@ import Testing
         }
     }
 
+    @Test("a sink takes the bytes of another one, whatever room it has left", arguments: [0, 1, 63, 64, 65, 200])
+    func otherSink(count: Int) {
+        var other = ByteSink(capacity: 64)
+        let letters = String((0..<count).map { Character(Unicode.Scalar(UInt8(97 + $0 % 26))) })
+        other.append(utf8: letters)
+        for filled in 0...128 {
+            var sink = ByteSink(capacity: 128)
+            let before = String(repeating: "-", count: filled)
+            sink.append(utf8: before)
+            sink.append(other)
+            let text = sink.string
+            #expect(text == before + letters)
+        }
+    }
+
     @Test("text is escaped wherever in a word the letter stands, and refused as a whole where it is no UTF-8")
     func escapes() {
-        for length in 0..<20 {
+        for length in 0..<42 {
             for place in 0..<max(1, length) where place < length {
                 var bytes = [UInt8](repeating: UInt8(ascii: "a"), count: length)
                 bytes[place] = UInt8(ascii: "'")
                 let plain = (String(repeating: "a", count: place), String(repeating: "a", count: length - place - 1))
                 #expect(quoted(bytes, .text) == "'\(plain.0)\\'\(plain.1)'")
+                for (letter, escaped) in [("\\", "\\\\"), ("\"", "\\\""), ("\u{1f}", "\\u001f"), ("\u{202e}", "\\u202e"), (" ", " ")] {
+                    #expect(quoted(Array((plain.0 + letter + plain.1).utf8), .json) == "\"\(plain.0)\(escaped)\(plain.1)\"")
+                }
                 bytes[place] = 0xff
                 #expect(quoted(bytes, .text) == nil)
             }

@@ -16,10 +16,17 @@ import Testing
             guard let plan = try decoder.plan(for: rows.span.bytes) else { return }
             var reader = try decoder.rows(of: rows.span.bytes, plan: plan)
             var ranges = try decoder.rows(of: rows.span.bytes, plan: plan)
+            var beforeCounts: [Int] = []
             while true {
                 let found = try? reader.next()
                 #expect((try? ranges.nextRanges()) == found)
-                guard found == true else { break }
+                guard found == true else {
+                    let split = plan.plan.splitOnlyRow(rows.span.bytes.extracting(plan.event.rows), plan.event.action)
+                    let needsReader = plan.plan.mayLackDigits || plan.event.action == .partialUpdate || plan.event.rows.isEmpty
+                    #expect(split == (found == false && beforeCounts.count == 1 && !needsReader ? beforeCounts[0] : nil))
+                    break
+                }
+                beforeCounts.append(reader.beforeRange.count)
                 #expect(ranges.beforeRange == reader.beforeRange && ranges.afterRange == reader.afterRange)
                 for index in 0..<reader.beforeCount { write(reader.before(index), &writer, &sink) }
                 for index in 0..<reader.afterCount { write(reader.after(index), &writer, &sink) }

@@ -101,6 +101,8 @@ public struct QueryStatusVariables: ~Escapable {
     private var updatedDatabases: Range<Int>?
     /// The microseconds of NOW(6).
     public private(set) var microseconds: UInt32?
+    /// Which bytes of the variables hold ``microseconds``.
+    package private(set) var microsecondsRange: Range<Int>?
     public private(set) var explicitDefaultsForTimestamp: Bool?
     /// The number of a DDL statement in the server's internal two-phase commit.
     public private(set) var ddlXID: UInt64?
@@ -181,7 +183,10 @@ public struct QueryStatusVariables: ~Escapable {
         case Code.databaseCollation: databaseCollation = try reader.uint16()
         case Code.updatedTables: updatedTables = try reader.uint64()
         case Code.originalEventLength: originalEventLength = try reader.uint32()
-        case Code.microseconds, Code.mariaDBMicroseconds: microseconds = try reader.uint24()
+        case Code.microseconds, Code.mariaDBMicroseconds:
+            let start = reader.offset
+            microseconds = try reader.uint24()
+            microsecondsRange = start..<reader.offset
         case Code.explicitDefaultsForTimestamp: explicitDefaultsForTimestamp = try reader.uint8() != 0
         case Code.ddlXID, Code.mariaDBXID: ddlXID = try reader.uint64()
         case Code.utf8mb4Collation: utf8mb4Collation = try reader.uint16()

@@ -1,5 +1,6 @@
 extension RawSpan {
     /// Whether a statement is exactly this word. Most statements are `BEGIN` or `COMMIT`, and need no more reading.
+    @inlinable
     package func spells(_ word: StaticString) -> Bool {
         isEqual(to: UnsafeRawBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount).bytes)
     }

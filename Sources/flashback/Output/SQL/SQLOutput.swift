@@ -82,7 +82,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
 
     static var takesTables: Bool { false }
     mutating func beginStatement() {}
-    mutating func addTable(_ event: RawSpan, _ map: TableMapEvent, checksum: ChecksumAlgorithm) {}
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func endStatement() {}
 
     mutating func makeRoom() throws(ToolError) {
