@@ -143,7 +143,7 @@ final class ReplicaDump {
         pump()
         cursor.limit = nil
         // Otherwise each reader that stalls could keep another block in memory.
-        cursor.reader.releaseBuffer()
+        cursor.releaseBuffers()
     }
 
     /// Sends what is visible until the socket is full or nothing is left.

@@ -95,7 +95,7 @@ final class LogCursor {
             readAhead = ReadAhead(segment, from: place, committed: committed, options: options)
         }
         switch readAhead?.next() {
-        case .block(let block): reader.use(block)
+        case .block(let block): if block.contains(place) { reader.use(block) } else { readAhead = nil }
         case .notYet: isAwaitingBlock = true
         case .ended: (readAhead, readAheadOffset) = (nil, place.offset + 4 * ReadAhead.minBytes)
         case nil: break
