@@ -22,7 +22,10 @@ extension ObservedServer {
         guard isMySQL else { return }
         if let refusal { throw refusal }
         grants = try Grants(of: connection)
-        if self["log_bin"] == "ON", let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
+        try readSlowCommits(connection)
+        // The status of the binary log waits for as long as a commit waits for the disk.
+        if self["log_bin"] == "ON", slowCommits.isEmpty,
+            let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
         {
             for column in ["Binlog_Do_DB", "Binlog_Ignore_DB"] {
                 if let value = rows.text(row: 0, column: column), !value.isEmpty { binlogFilters[column.lowercased()] = value }
@@ -52,12 +55,16 @@ extension ObservedServer {
 
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
-        (variables, grants, binlogFilters) = (newer.variables, newer.grants, newer.binlogFilters)
+        (variables, grants) = (newer.variables, newer.grants)
+        if newer.slowCommits.isEmpty { binlogFilters = newer.binlogFilters }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
     }
 
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
+        let before = executed
         try readVariables(connection)
+        // The list of all sessions can be long, so it is not read while commits end.
+        if !waits { if !isReadOnly, executed == before { try readSlowCommits(connection) } else { slowCommits = [] } }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
         if release < ServerVersion(8, 0, 11) {
             takeStatus(try connection.query("SHOW GLOBAL STATUS WHERE Variable_name IN (\(Self.list(Self.statusVariables)))"))
@@ -98,6 +105,23 @@ extension ObservedServer {
             self["read_only"] == "ON", self["super_read_only"] == "ON", self["offline_mode"] == "ON"
         )
         waitsForACK = self[Requirement.semiSyncSwitch] == "ON"
+    }
+
+    /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
+    /// ACK, has another state.
+    private mutating func readSlowCommits(_ connection: MySQLConnection) throws(ClientError) {
+        slowCommits = []
+        // Without this privilege, the session that waits for an ACK could be hidden.
+        guard release >= ServerVersion(8, 0, 26), grants?.has("PROCESS") == true else { return }
+        let sessions = try connection.query("SHOW PROCESSLIST")
+        for row in sessions.rows.indices {
+            let state = sessions.text(row: row, column: "State") ?? ""
+            guard !state.hasPrefix("Waiting for semi-sync ACK") else { return slowCommits = [] }
+            guard state == "waiting for handler commit", sessions.text(row: row, column: "Time") != "0",
+                let id = sessions.text(row: row, column: "Id").flatMap({ UInt64($0) })
+            else { continue }
+            slowCommits.insert(id)
+        }
     }
 
     // MARK: - Questions to performance_schema

@@ -19,6 +19,9 @@ package struct ObservedServer: Hashable, Sendable {
     package var isOffline = false
     /// Whether a global read lock makes all writes wait. It is false if the user lacks the privilege to find that out.
     package var isLocked = false
+    /// The ids of the sessions that are in a commit, with a statement that has lasted a second. It is empty if any commit waits for an ACK, because
+    /// the others then wait behind that one. It is also empty if the server has committed something since its last answer over this connection.
+    package var slowCommits: Set<UInt64> = []
     /// Whether this connection is the spare one that MySQL keeps for administrators, because all others are in use.
     package var isFull = false
     /// Whether semi-synchronous replication is switched on for its commits.

@@ -19,6 +19,9 @@ package struct ServerProgress: Hashable, Sendable {
     private(set) var gap = GTIDSet()
     /// For how long a commit has been under way, in seconds.
     private(set) var commitSeconds: UInt64 = 0
+    /// For how long a commit has waited for the server itself while no other one has ended, in seconds. A full or hanging disk looks like this,
+    /// and so does the commit of a very large transaction. Time in which commits wait for an ACK or a lock does not count.
+    package private(set) var diskSeconds: UInt64 = 0
     /// For how long a global read lock has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
 
@@ -31,6 +34,10 @@ package struct ServerProgress: Hashable, Sendable {
     private var owned = GTIDSet()
     private var ownedSince = NIODeadline.uptimeNanoseconds(0)
     private var lockedSince: NIODeadline?
+    /// The sessions that were in a commit in all answers since ``slowSince``, and what the server had committed then.
+    private var slowCommits: Set<UInt64> = []
+    private var slowSince = NIODeadline.uptimeNanoseconds(0)
+    private var executed = GTIDSet()
 
     package init() {}
 
@@ -56,6 +63,9 @@ package struct ServerProgress: Hashable, Sendable {
         owned = owned.intersection(facts.owned)
         if owned.isEmpty { (owned, ownedSince) = (facts.owned, now) }
         commitSeconds = seconds(since: ownedSince)
+        slowCommits = facts.executed == executed ? slowCommits.intersection(facts.slowCommits) : []
+        if slowCommits.isEmpty { (slowCommits, slowSince, executed) = (facts.slowCommits, now, facts.executed) }
+        diskSeconds = seconds(since: slowSince)
         lockedSince = facts.isLocked ? lockedSince ?? now : nil
         lockSeconds = lockedSince.map(seconds) ?? 0
     }
@@ -67,8 +77,12 @@ package struct ServerProgress: Hashable, Sendable {
         log.isSubset(of: facts.executed) ? 0 : facts.channel?.lagSeconds.map { max($0, behindSeconds) }
     }
 
+    /// Whether ``diskSeconds`` is long enough to count.
+    package var waitsForDisk: Bool { diskSeconds >= Self.stuckSeconds }
+
     /// Why the commits of clients do not end there, as a clause; nil if they do.
     package var reasonForWaiting: String? {
+        if waitsForDisk { return "no commit has ended for \(diskSeconds) s, and none waits for the cluster or for a lock" }
         if commitSeconds >= Self.stuckSeconds { return "a commit has not ended for \(commitSeconds) s" }
         return lockSeconds >= Self.stuckSeconds ? "a global read lock has been held for \(lockSeconds) s" : nil
     }

@@ -153,13 +153,16 @@ struct ServerSession {
         let name = try semiSyncNames()
         try run("SET SESSION lock_wait_timeout = 5")
         try run("SET GLOBAL offline_mode = ON")
-        // A session that was ended in the middle of its commit may not have its GTID yet.
         let end = ContinuousClock.now + Self.maxWait
-        while try endOthers() > gtidSet("gtid_owned").count, .now < end, stopper.pause(milliseconds: Self.pollMilliseconds) {}
-        let waiting = try gtidSet("gtid_owned")
-        // Administrators can still connect, and own one of them.
         try endOthers()
-        unreported = waiting.subtracting(try gtidSet("gtid_executed"))
+        var isComplete = false
+        // Each turn is a proof of its own: MySQL aborts within a second if a session that waits for a full disk is ended.
+        repeat {
+            let waiting = try gtidSet("gtid_owned")
+            // Administrators can still connect, and own one of them. A session that was ended in its commit may not have its GTID yet.
+            isComplete = try endOthers() <= waiting.count
+            unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
+        } while !isComplete && .now < end && stopper.pause(milliseconds: Self.pollMilliseconds)
         // The waiting commits end when the last semi-synchronous replica is gone. `super_read_only` waits for them, and stops new ones at once.
         let waitsAlone = name("rpl_semi_sync_source_wait_no_replica")
         try run("SET GLOBAL \(waitsAlone) = OFF, GLOBAL super_read_only = ON")

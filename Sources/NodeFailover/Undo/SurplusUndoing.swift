@@ -15,6 +15,8 @@ struct SurplusUndoing {
     static let ownSource = SourceID.rewind
 
     private static let flashbackMinutes: UInt64 = 30
+    /// How much of the output of `flashback` is kept, in bytes.
+    private static let maxOutputBytes = 4 << 20
 
     private let target: ServerTarget
     private let wanted: GTIDSet
@@ -138,27 +140,30 @@ struct SurplusUndoing {
         try? FileManager.default.removeItem(atPath: output)
         // The program looks up the server's name again.
         let identity: [String] = target.serverUUID.isEmpty ? [] : ["--target-uuid", target.serverUUID]
-        let program = ChildProgram(
-            name: "flashback",
+        let program = Program(
+            path: Program.ownFolder + "flashback",
             arguments: [
                 "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.folder, "--log-level", "error",
                 "--gtid",
                 "\(copy.gtids)",
             ] + identity + copy.files,
-            environment: ["MYSQL_PWD": target.password.withBytes { String(decoding: $0, as: UTF8.self) }], output: output)
-        let milliseconds = Self.flashbackMinutes * 60_000
-        let deadline = MonotonicTime.inMilliseconds(milliseconds)
-        let code: Int32?
-        do { code = try program.run(within: milliseconds, stopper: target.tools.stopper) } catch {
+            environment: ["MYSQL_PWD": target.password.withBytes { String(decoding: $0, as: UTF8.self) }],
+            maxOutputBytes: Self.maxOutputBytes)
+        let result: Program.Result
+        do { result = try program.run(within: Self.flashbackMinutes * 60_000, stopper: target.tools.stopper) } catch {
             throw ServerTaskError(reason: error.description)
         }
-        let lines = ((try? String(contentsOfFile: output, encoding: .utf8)) ?? "").split(separator: "\n")
+        let lines = result.output.split(separator: "\n")
         for line in lines.prefix(20) { target.tools.logger.warning("\(target.name): \(line)") }
-        if lines.isEmpty { try? FileManager.default.removeItem(atPath: output) }
-        guard code != 0 else { return nil }
+        if !lines.isEmpty {
+            _ = FileManager.default.createFile(atPath: output, contents: Data(result.output.utf8), attributes: [.posixPermissions: 0o640])
+        }
+        guard result.ending != .exited(0) else { return nil }
         if let refusal = lines.last.flatMap({ RewindRefusal(line: $0) }) { return refusal }
-        if let code { throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(lines.last ?? "no reason")") }
-        guard MonotonicTime.now < deadline else {
+        if case .exited(let code) = result.ending {
+            throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(lines.last ?? "no reason")")
+        }
+        guard result.ending != .timedOut else {
             throw ServerTaskError(
                 reason: "the undoing of what only it has needs more than \(Self.flashbackMinutes) minutes. That is saved \(copy.place). To "
                     + "continue, run kingbus-ctl servers rejoin \(target.name)", needsPerson: true)

@@ -1,0 +1,125 @@
+import Common
+import FoundationEssentials
+import MySQLClient
+import NodeBase
+import Subprocess
+import Synchronization
+import SystemPackage
+
+/// Another program, which a thread runs without a shell and waits for.
+///
+///     let result = try Program(path: "/bin/cat", input: "text").run(within: 1000, stopper: stopper)
+///     result.ending; result.output  // .exited(0), "text"
+struct Program: Sendable {
+    enum Ending: Hashable, Sendable {
+        case exited(Int32)
+        /// By a signal that did not come from this process.
+        case killed(signal: Int32)
+        case timedOut
+        /// The stopper has ended the waiting.
+        case interrupted
+    }
+
+    struct Result: Sendable {
+        var ending: Ending
+        /// The end of its output and its errors.
+        var output: String
+    }
+
+    var path: String
+    var arguments: [String] = []
+    /// What differs from this process's environment; nil removes a variable. Unlike the arguments, other users cannot see it.
+    var environment: [String: String?] = [:]
+    var input = ""
+    /// How much of the output is kept, in bytes.
+    var maxOutputBytes = 16 << 10
+
+    /// The pause between two checks of the stopper, and the longest wait for a program that was killed, in milliseconds.
+    private static let (interval, killTimeout): (UInt64, UInt64) = (20, 500)
+    /// The pause after each read of a program that has printed more than is kept. Otherwise, endless output would use a whole core.
+    private static let readPause = Duration.milliseconds(5)
+
+    /// The folder of this process's program, with a slash at the end.
+    static let ownFolder: String = {
+        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
+        return program.lastIndex(of: "/").map { String(program[...$0]) } ?? ""
+    }()
+
+    /// What the task that runs the program hands to the thread that waits.
+    private final class Run: @unchecked Sendable {  // `monitor` protects `status`.
+        let monitor = Monitor()
+        var status: Swift.Result<TerminationStatus, any Error>?
+        let output = Mutex<[UInt8]>([])
+
+        func wait(until deadline: MonotonicTime) -> Swift.Result<TerminationStatus, any Error>? {
+            monitor.locked {
+                while status == nil, monitor.wait(until: deadline) {}
+                return status
+            }
+        }
+    }
+
+    /// Blocks the thread until the program has ended. If the time is over, or the stopper ends the waiting, the program is killed with its
+    /// process group. Programs that it leaves behind when it exits are not waited for.
+    ///
+    /// - Throws: ``NodeError`` if it cannot be started.
+    func run(within milliseconds: UInt64, stopper: Stopper) throws(NodeError) -> Result {
+        let deadline = MonotonicTime.inMilliseconds(milliseconds)
+        let run = Run()
+        let task = Task.detached {
+            let status: Swift.Result<TerminationStatus, any Error>
+            do { status = .success(try await execute(run)) } catch { status = .failure(error) }
+            run.monitor.locked {
+                run.status = status
+                run.monitor.changed()
+            }
+        }
+        var ending: Ending?
+        while ending == nil {
+            switch run.wait(until: min(deadline, .inMilliseconds(Self.interval))) {
+            case .success(.exited(let code))?: ending = .exited(code)
+            case .success(.signaled(let signal))?: ending = .killed(signal: signal)
+            case .failure(let error)?: throw NodeError("\(path) cannot be started: \(Self.reason(for: error))")
+            case nil:
+                guard stopper.isStopped || MonotonicTime.now >= deadline else { continue }
+                ending = stopper.isStopped ? .interrupted : .timedOut
+                task.cancel()
+                // It may have exited long ago, and left a program behind that goes on printing. One that waits for a disk does not end at all.
+                if case .success(.exited(let code))? = run.wait(until: .inMilliseconds(Self.killTimeout)) { ending = .exited(code) }
+            }
+        }
+        return Result(ending: ending ?? .timedOut, output: run.output.withLock { String(decoding: $0, as: UTF8.self) })
+    }
+
+    private func execute(_ run: Run) async throws -> TerminationStatus {
+        var options = PlatformOptions()
+        options.processGroupID = 0
+        options.teardownSequence = [.send(signal: .kill, toProcessGroup: true, allowedDurationToNextStep: .zero)]
+        let changes = Dictionary(uniqueKeysWithValues: environment.map { (Environment.Key(stringLiteral: $0.key), $0.value) })
+        let configuration = Configuration(
+            executable: .path(FilePath(path)), arguments: Arguments(arguments), environment: .inherit.updating(changes),
+            platformOptions: options)
+        let result = try await Subprocess.run(configuration, input: .inputWriter, output: .sequence, error: .combinedWithOutput) {
+            execution in
+            // The program does not have to read its input.
+            _ = try? await execution.standardInputWriter.write(input)
+            try? await execution.standardInputWriter.finish()
+            for try await buffer in execution.standardOutput {
+                let bytes = buffer.withUnsafeBytes { Array($0) }
+                let excess = run.output.withLock { output in
+                    output += bytes
+                    let excess = max(0, output.count - maxOutputBytes)
+                    output.removeFirst(excess)
+                    return excess
+                }
+                if excess > 0 { try? await Task.sleep(for: Self.readPause) }
+                if Task.isCancelled { break }
+            }
+        }
+        return result.terminationStatus
+    }
+
+    private static func reason(for error: any Error) -> String {
+        (error as? SubprocessError)?.underlyingError.map { "\($0)" } ?? "\(error)"
+    }
+}
