@@ -43,6 +43,7 @@ extension Consensus {
         try change(&settings)
         settings.featureLevel = before.featureLevel
         try settings.checkLevel()
+        settings.recordChanges(since: before, at: clock(), by: ChangeOrigin.current?.author ?? "")
         append(settings) { [logger, settings, origin = ChangeOrigin.current] outcome in
             if case .committed = outcome {
                 logger.change("settings", ChangedFields(before.auditedFields, settings.auditedFields), by: origin)
@@ -181,7 +182,7 @@ extension Consensus {
     private func appendSegment(_ state: LogState, completion: UnappliedTail.Completion? = nil) throws(CodecError) {
         let term = raft.term
         var next = state
-        next.segmentBeganAt = state.settings.featureLevel >= .two ? clock() : 0
+        next.segmentBeganAt = state.settings.featureLevel >= .two ? clock() / 1000 : 0
         try append(size: next.encoded().count, completion: completion) { [next] factory, commitIndex throws(CodecError) in
             try factory.segment(next, term: term, commitIndex: commitIndex)
         }

@@ -28,7 +28,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     package let committed: CommittedLog
     package let log: Log
     let logger: Logger
-    /// Seconds since 1970, for the times that are stored in the log. No decision is based on it here.
+    /// Milliseconds since 1970, for the times that are stored in the log. No decision is based on it here.
     let clock: @Sendable () -> UInt64
     var raft: Raft
     var factory: EntryFactory
@@ -65,7 +65,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
 
     package init(
         loop: any EventLoop, log: Log, state: LogState, committedState: LogState, raft: Raft, committed: CommittedLog,
-        logger: Logger, clock: @escaping @Sendable () -> UInt64 = { UnixTime.now.seconds }
+        logger: Logger, clock: @escaping @Sendable () -> UInt64 = { UnixTime.milliseconds }
     ) {
         self.clock = clock
         self.loop = loop

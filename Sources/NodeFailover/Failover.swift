@@ -416,17 +416,6 @@ private final class Waiter<Answer: Sendable>: @unchecked Sendable {  // `monitor
     }
 }
 
-extension PrimaryStep.Cause {
-    /// Completes "the primary is closed: …".
-    fileprivate var text: String {
-        switch self {
-        case .first, .request: "another one was asked for"
-        case .silence: "it no longer answers"
-        case .loss: "it has lost transactions"
-        }
-    }
-}
-
 extension FailoverDecision.Change {
     /// The name of the step that it writes.
     fileprivate var step: String {

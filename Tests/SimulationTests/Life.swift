@@ -53,7 +53,7 @@ final class Life: @unchecked Sendable {  // The simulation has one thread.
         logger.logLevel = .critical
         consensus = Consensus(
             loop: loop, log: log, state: state, committedState: parts.known, raft: parts.raft, committed: parts.committed, logger: logger,
-            clock: { 1_700_000_000 + loop.now.uptimeNanoseconds / 1_000_000_000 })
+            clock: { 1_700_000_000_000 + loop.now.uptimeNanoseconds / 1_000_000 })
         follower = SegmentFollower(log.catalog)
         storedEntries = StoredEntries(catalog: log.catalog)
         term = parts.raft.term

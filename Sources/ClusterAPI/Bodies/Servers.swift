@@ -7,6 +7,12 @@ public struct ServersAnswer: Codable, Hashable, Sendable {
     public var automatic: Bool
     /// What a change of the primary waits for; nil if nothing has to be done.
     @Nullable public var waitsFor: String?
+    /// The server that would replace the primary now; nil if none can. Release 0.4.0 sends neither this nor the following fields.
+    @Nullable package var next: String?
+    /// Why the primary would not be replaced automatically now, although ``automatic`` is set; otherwise nil.
+    @Nullable package var paused: String?
+    package var settings: FailoverSettingsAnswer?
+    package var maintenance: [MaintenanceStatus]?
 
     public init(servers: [ServerStatus], primary: PrimaryAnswer, automatic: Bool, waitsFor: String?) {
         self.servers = servers
@@ -18,6 +24,7 @@ public struct ServersAnswer: Codable, Hashable, Sendable {
     enum CodingKeys: String, CodingKey {
         case servers, primary, automatic
         case waitsFor = "waits_for"
+        case next, paused, settings, maintenance
     }
 }
 
@@ -76,6 +83,12 @@ public struct ServerStatus: Codable, Hashable, Sendable {
     public var reachedBy: [String]
     /// What is wrong there, and what to do about it. Empty if nothing needs attention.
     public var problems: [String]
+    /// Nil if it has none. Release 0.4.0 sends neither this nor the following fields.
+    @Nullable package var zone: String?
+    /// Whether it could replace the primary now. False for the primary.
+    package var isCandidate: Bool?
+    /// Why it would be the next primary, why another candidate comes first, or why it is not a candidate. Nil for the primary.
+    @Nullable package var choice: String?
 
     public init(
         name: String, address: String, serverUUID: String, role: Role, standing: Standing, priority: UInt64, version: String?,
@@ -105,7 +118,9 @@ public struct ServerStatus: Codable, Hashable, Sendable {
         case missingGTIDSet = "missing_gtid_set"
         case surplusGTIDSet = "surplus_gtid_set"
         case reachedBy = "reached_by"
-        case problems
+        case problems, zone
+        case isCandidate = "candidate"
+        case choice
     }
 }
 
@@ -118,6 +133,8 @@ public struct ServerAddition: RequestParameters, CustomStringConvertible {
     public var password: String?
     /// Nil keeps the priority; it is 100 for a new server.
     public var priority: WholeNumber?
+    /// Nil keeps the zone; an empty text removes it.
+    package var zone: String?
 
     public init(name: String, url: String, password: String? = nil, priority: UInt64? = nil) {
         self.name = name
@@ -126,7 +143,7 @@ public struct ServerAddition: RequestParameters, CustomStringConvertible {
         self.priority = priority.map(WholeNumber.init)
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name, url, password, priority }
+    public enum CodingKeys: CodingKey, CaseIterable { case name, url, password, priority, zone }
 
     /// Without the password, and without the URL, which may contain one.
     public var description: String { "ServerAddition(\(name))" }

@@ -27,6 +27,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var replicas: [ReplicaStatus]
     /// Release 0.1.0 does not send it.
     public var refused: [RefusedReader]?
+    /// Releases before 0.5.0 do not send it.
+    package var maintenance: [MaintenanceStatus]?
 
     public init(
         version: String, featureLevel: UInt64?, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
@@ -63,7 +65,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         case serverUUID = "server_uuid"
         case executedGTIDSet = "executed_gtid_set"
         case purgedGTIDSet = "purged_gtid_set"
-        case alerts, members, upstream, replicas, refused
+        case alerts, members, upstream, replicas, refused, maintenance
     }
 }
 

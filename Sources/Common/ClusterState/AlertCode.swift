@@ -35,6 +35,8 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case primarySemiSync = "primary_semi_sync"
     case noCandidate = "no_candidate"
     case failoverPaused = "failover_paused"
+    case eventsDisabled = "events_disabled"
+    case hookFailed = "hook_failed"
     case serverHeld = "server_held"
     case serverReturning = "server_returning"
     case serverUnsuitable = "server_unsuitable"

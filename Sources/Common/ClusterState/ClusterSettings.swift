@@ -10,6 +10,7 @@ public struct ClusterSettings: Hashable, Sendable {
     public var users: [User]
     public var consumers: [Consumer]
     public var failover = FailoverSettings()
+    package var history = History()
     /// A fixed text, sealed with the key of the secret file. A node uses it to check that it has the same key. Empty without secrets.
     public var keyCheck: [UInt8]
     /// Which fields and entry kinds the log may have; see ``checkLevel(_:)``.

@@ -21,13 +21,18 @@ public struct FailoverSettings: Hashable, Sendable {
     /// Transactions that were undone at the server that had committed them. The log has empty ones under their GTIDs.
     public internal(set) var undone = GTIDSet()
 
+    package var policy = FailoverPolicy()
+    /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
+    package internal(set) var maintenance: [Maintenance] = []
+    package var scheduledEvents = ScheduledEvents()
+
     public init() {}
 
     /// The most servers that can be registered.
     public static let maxServers = 32
     /// The longest name of a server, in bytes.
     public static let maxNameBytes = 64
-    /// The most automatic changes within ``automaticPeriod``. After that, a person has to decide.
+    /// The most automatic changes within ``automaticPeriod``, unless another number is set. After that, a person has to decide.
     public static let maxAutomaticChanges = 3
     /// In seconds.
     public static let automaticPeriod: UInt64 = 3600
@@ -42,7 +47,7 @@ public struct FailoverSettings: Hashable, Sendable {
 
     /// Whether another automatic change is allowed at the time `now`, in seconds since 1970.
     public func mayChangeAutomatically(at now: UInt64) -> Bool {
-        isAutomatic && automaticChanges.count { $0 + Self.automaticPeriod > now } < Self.maxAutomaticChanges
+        isAutomatic && automaticChanges.count { $0 + Self.automaticPeriod > now } < policy.maxPerHour
     }
 
     fileprivate mutating func setStanding(
@@ -86,6 +91,8 @@ public struct RegisteredServer: Hashable, Sendable {
     public var serverUUID: String
     /// Among servers that can become the primary, the one with the highest value is chosen; 0 for never.
     public var priority: UInt64
+    /// Where it runs, such as a data centre; empty if that is not known. Servers in the zone of the last primary are preferred.
+    package var zone = ""
     public internal(set) var standing = Standing.member
     /// Transactions that only it had, and that are undone. Their GTIDs are given to empty transactions before it replicates again. If it is
     /// ``Standing/left``, these are the transactions that may be cut from its binary log before it starts.
@@ -146,6 +153,13 @@ public struct PrimaryStep: Hashable, Sendable {
         case silence = 2
         /// It came back without transactions that it had committed.
         case loss = 3
+        /// It answered, but could not commit.
+        case stuck = 4
+        /// A person had promoted another server by hand.
+        case adoption = 5
+
+        /// Whether Kingbus has decided by itself.
+        package var isAutomatic: Bool { self == .silence || self == .loss || self == .stuck }
     }
 }
 
@@ -154,7 +168,7 @@ public struct PrimaryStep: Hashable, Sendable {
 /// Each function returns whether its change fits the state. If not, another leader has written a step in the meantime, and nothing is
 /// changed.
 extension ClusterSettings {
-    /// Adds a server, or changes its address, password and priority. The first one becomes the primary.
+    /// Adds a server, or changes its address, password, priority and zone. The first one becomes the primary.
     public mutating func register(_ server: RegisteredServer, at now: UInt64) {
         if let known = failover[server.name] {
             var server = server
@@ -177,6 +191,7 @@ extension ClusterSettings {
         let isLast = failover.servers.count == 1
         guard isLast || failover.primary?.server != name || failover.primary?.step == .closed else { return false }
         failover.servers.removeAll { $0.name == name }
+        failover.endMaintenance { $0.server == name }
         guard failover.servers.isEmpty else { return true }
         let undone = failover.undone
         failover = FailoverSettings()
@@ -214,8 +229,9 @@ extension ClusterSettings {
             epoch: epoch + 1, step: .closed, server: primary.server, former: primary.server,
             target: target.isEmpty ? primary.target : target, cause: cause, since: now)
         failover.update(primary.server) { $0.standing = .left }
-        if cause != .request {
-            failover.automaticChanges = failover.automaticChanges.suffix(FailoverSettings.maxAutomaticChanges - 1) + [now]
+        if cause.isAutomatic {
+            let count = max(Int(failover.policy.maxPerHour), FailoverSettings.maxAutomaticChanges)
+            failover.automaticChanges = failover.automaticChanges.suffix(count - 1) + [now]
         }
         upstream.isStarted = false
         upstream.version += 1
@@ -243,6 +259,16 @@ extension ClusterSettings {
         else { return false }
         primary.target = target
         failover.primary = primary
+        return true
+    }
+
+    /// A person has promoted a server by hand. This closes the primary if it is open, and names the server as the next one.
+    package mutating func adoptPrimary(_ name: String, of epoch: UInt64, at now: UInt64) -> Bool {
+        guard failover[name] != nil, failover.openPrimary?.name != name,
+            redirectPrimary(to: name, of: epoch) || closePrimary(of: epoch, because: .request, to: name, at: now)
+        else { return false }
+        // Older members cannot read this cause.
+        if featureLevel >= .five { failover.primary?.cause = .adoption }
         return true
     }
 
@@ -286,7 +312,7 @@ extension ClusterSettings {
 extension RegisteredServer {
     private enum Tag {
         static let name: UInt16 = 1, url: UInt16 = 2, password: UInt16 = 3, serverUUID: UInt16 = 4
-        static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8
+        static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8, zone: UInt16 = 9
     }
 
     func encoded() -> [UInt8] {
@@ -299,6 +325,8 @@ extension RegisteredServer {
         writer.field(Tag.standing, standing.rawValue)
         writer.field(Tag.surplus, surplus.encoded())
         writer.field(Tag.reason, reason)
+        // Builds of level 4 refuse this field.
+        if !zone.isEmpty { writer.field(Tag.zone, zone) }
         return writer.bytes
     }
 
@@ -315,6 +343,7 @@ extension RegisteredServer {
             case Tag.standing: standing = try fields.word(value)
             case Tag.surplus: surplus = try GTIDSet(decoding: value)
             case Tag.reason: reason = value.string
+            case Tag.zone: zone = value.string
             default: throw fields.unknownField()
             }
         }
@@ -361,7 +390,7 @@ extension PrimaryStep {
 
 extension TaggedFieldReader {
     /// One of the numbers that a type knows. A newer release may have others.
-    fileprivate func word<Word: RawRepresentable<UInt64>>(_ value: RawSpan) throws(CodecError) -> Word {
+    func word<Word: RawRepresentable<UInt64>>(_ value: RawSpan) throws(CodecError) -> Word {
         let number = try integer(value)
         guard let word = Word(rawValue: number) else {
             throw CodecError(.unsupported, at: offset, "field \(tag) has the unknown value \(number): it was written by a newer version")

@@ -20,7 +20,9 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     case three = 3
     /// ``ClusterSettings``: the registered MySQL servers and the step of a failover (fields 15 to 19).
     case four = 4
-    /// ``ClusterSettings/User``: whether it may ask for the definitions of tables (field 5).
+    /// ``ClusterSettings/User``: whether it may ask for the definitions of tables (field 5). ``ClusterSettings``: the policy of
+    /// failover, maintenance, scheduled events and the history (fields 20 to 23). ``RegisteredServer``: its zone (field 9). ``PrimaryStep``:
+    /// the causes 4 and 5.
     case five = 5
 
     /// The highest level that this build reads and writes.
@@ -99,6 +101,12 @@ extension ClusterSettings {
         Addition("an old password that still works", .three) { $0.users.contains { $0.oldPassword != nil } },
         Addition("a registered MySQL server", .four) { $0.failover != FailoverSettings() },
         Addition("a user that gets table definitions", .five) { $0.users.contains(where: \.getsDefinitions) },
+        Addition("a setting of failover", .five) { $0.failover.policy != FailoverPolicy() },
+        Addition("maintenance", .five) { !$0.failover.maintenance.isEmpty },
+        Addition("a zone", .five) { $0.failover.servers.contains { !$0.zone.isEmpty } },
+        Addition("the list of scheduled events", .five) { $0.failover.scheduledEvents != ScheduledEvents() },
+        Addition("this cause of a failover", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
+        Addition("the history", .five) { $0.history != History() },
     ]
 
     /// Something is set that some members cannot read.

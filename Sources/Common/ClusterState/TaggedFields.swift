@@ -1,5 +1,8 @@
 /// Writes records as fields, each with its tag (16 bits) and length (32 bits) before it, so that later versions can add fields.
 struct TaggedFieldWriter {
+    /// The bytes of a field's tag and length.
+    static let overheadBytes = 6
+
     private(set) var bytes: [UInt8] = []
 
     mutating func field(_ tag: UInt16, _ value: [UInt8]) {

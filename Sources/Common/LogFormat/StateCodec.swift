@@ -65,7 +65,7 @@ extension ClusterSettings {
         static let consumer: UInt16 = 9, keyCheck: UInt16 = 10, featureLevel: UInt16 = 11
         static let upstreamVariable: UInt16 = 12, upstreamFactsEpoch: UInt16 = 13, upstreamBlock: UInt16 = 14
         static let registeredServer: UInt16 = 15, primaryStep: UInt16 = 16, automaticFailover: UInt16 = 17, automaticChange: UInt16 = 18
-        static let undone: UInt16 = 19
+        static let undone: UInt16 = 19, policy: UInt16 = 20, maintenance: UInt16 = 21, scheduledEvents: UInt16 = 22, history: UInt16 = 23
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum BlockTag { static let serverUUID: UInt16 = 1, code: UInt16 = 2, message: UInt16 = 3, gtids: UInt16 = 4, hint: UInt16 = 5 }
@@ -128,6 +128,11 @@ extension ClusterSettings {
         if failover.isAutomatic { writer.field(Tag.automaticFailover, true) }
         for time in failover.automaticChanges { writer.field(Tag.automaticChange, time) }
         if !failover.undone.isEmpty { writer.field(Tag.undone, failover.undone.encoded()) }
+        // Builds of levels 1 to 4 refuse these fields.
+        if failover.policy != FailoverPolicy() { writer.field(Tag.policy, failover.policy.encoded()) }
+        for maintenance in failover.maintenance { writer.field(Tag.maintenance, maintenance.encoded()) }
+        if failover.scheduledEvents != ScheduledEvents() { writer.field(Tag.scheduledEvents, failover.scheduledEvents.encoded()) }
+        if history != History() { writer.field(Tag.history, history.encoded()) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
     }
@@ -158,6 +163,10 @@ extension ClusterSettings {
             case Tag.automaticFailover: failover.isAutomatic = try fields.integer(value) != 0
             case Tag.undone: failover.undone = try GTIDSet(decoding: value)
             case Tag.automaticChange: failover.automaticChanges.append(try fields.integer(value))
+            case Tag.policy: failover.policy = try FailoverPolicy(decoding: value)
+            case Tag.maintenance: failover.maintenance.append(try Maintenance(decoding: value))
+            case Tag.scheduledEvents: failover.scheduledEvents = try ScheduledEvents(decoding: value)
+            case Tag.history: history = try History(decoding: value)
             default: throw fields.unknownField()
             }
         }

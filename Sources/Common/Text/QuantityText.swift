@@ -30,6 +30,12 @@ public enum QuantityText {
     /// Whole seconds of `90s`, `12h`, `1d12h`; nil for other text.
     public static func seconds(_ text: String) -> UInt64? { nanoseconds(text).map { UInt64($0 / 1_000_000_000) } }
 
+    /// `90s` as `1m30s`, which ``seconds(_:)`` reads.
+    package static func text(seconds: UInt64) -> String {
+        let parts = [(seconds / 86400, "d"), (seconds / 3600 % 24, "h"), (seconds / 60 % 60, "m"), (seconds % 60, "s")]
+        return seconds == 0 ? "0s" : parts.filter { $0.0 > 0 }.map { "\($0)\($1)" }.joined()
+    }
+
     /// Seconds of the same spans. Here, numbers may have decimals: `1.5h`. Nil for other text.
     public static func fractionalSeconds(_ text: String) -> Double? {
         durationParts(text)?.reduce(0) { $0 + (Double($1.amount) ?? .nan) * (Double($1.unit) / 1e9) }

@@ -21,5 +21,8 @@ package struct ChangeOrigin: Codable, Hashable, Sendable {
     /// The node that has received the request and passed it on to the leader; nil if the leader has received it.
     package var node: String?
 
+    /// The person and the address, as far as they are known: `ann@pc7 (10.0.0.5)`.
+    package var author: String { user.map { user in address.map { "\(user) (\($0))" } ?? user } ?? address ?? "unknown" }
+
     package init(request: String) { self.request = LineLogHandler.onOneLine(request, upTo: Self.maxRequestBytes) }
 }

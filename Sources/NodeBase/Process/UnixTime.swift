@@ -9,6 +9,9 @@ package enum UnixTime {
         return (seconds, UInt32((time - Double(seconds)) * 1_000_000))
     }
 
+    /// Milliseconds since 1970, UTC.
+    package static var milliseconds: UInt64 { UInt64(max(0, Date().timeIntervalSince1970) * 1000) }
+
     /// `2026-01-31T10:20:30Z`.
     package static func text(_ seconds: UInt64) -> String { Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601) }
 }
