@@ -40,6 +40,9 @@ package protocol AdminBackend: Sendable {
     func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer
     func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer
     func trimServer(_ name: String, _ content: BinlogContent) async throws(AdminError) -> TrimAnswer
+    func errantAnswer(of name: String) async throws(AdminError) -> ErrantAnswer
+    func coverErrant(of name: String, _ request: CoverRequest) async throws(AdminError) -> CoverAnswer
+    func adoptServer(_ name: String) async throws(AdminError) -> FailoverAnswer
     /// Why clients should not write to a server; nil if they should. Load balancers ask often, so this must not wait.
     func reasonNotToWrite(to name: String) -> String?
     /// Why clients should not read from a server; nil if they should. Like ``reasonNotToWrite(to:)``, this must not wait.

@@ -37,7 +37,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// The longest pause between two decisions, in milliseconds.
     private static let interval: UInt64 = 250
 
-    private let consensus: Consensus
+    let consensus: Consensus
     private let committed: CommittedLog
     private let upstream: Upstream
     private let sealer: Sealer
@@ -52,11 +52,17 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private let monitor = Monitor()
     private var shared = Shared()
     private var memory = FailoverMemory()
+    /// Nil without `--failover-hook`. Like ``memory`` and ``hooks``, it belongs to the thread.
+    private let hookRunner: HookRunner?
+    private var hooks: HookSchedule
     /// The term to which ``memory`` belongs; nil if this node does not lead.
     private var memoryTerm: UInt64?
     private var thread: WorkerThread?
 
-    package init(consensus: Consensus, upstream: Upstream, sealer: Sealer, address: HostPort?, logger: Logger) {
+    /// - Parameter hook: the path of the program that the leader runs around a change of the primary.
+    package init(consensus: Consensus, upstream: Upstream, sealer: Sealer, address: HostPort?, hook: String?, logger: Logger) {
+        hookRunner = hook.map { HookRunner(path: $0, logger: logger) }
+        hooks = HookSchedule(hasHook: hook != nil)
         self.consensus = consensus
         committed = consensus.committed
         self.upstream = upstream
@@ -126,6 +132,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         watch.stop()
         thread?.join()
         thread = nil
+        hookRunner?.keep(only: [])
         stopTasks()
         monitor.locked { while !shared.tasks.isEmpty { _ = monitor.wait(until: .inMilliseconds(Self.interval)) } }
     }
@@ -144,7 +151,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     }
 
     /// Nil if the password cannot be decrypted. The status of the secret reports that.
-    private func target(_ server: RegisteredServer) -> ServerTarget? {
+    func target(_ server: RegisteredServer) -> ServerTarget? {
         guard let url = try? MySQLURL(parsing: server.url) else { return nil }
         var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools, serverUUID: server.serverUUID)
         guard !server.sealedPassword.isEmpty else { return target }
@@ -168,12 +175,14 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             let term = role.isLeader ? role.term : nil
             if term != memoryTerm {
                 (memory, memoryTerm) = (FailoverMemory(), term)
+                hooks = HookSchedule(hasHook: hookRunner != nil)
+                hookRunner?.keep(only: [])
                 stopTasks()
                 monitor.locked { shared.status = FailoverStatus() }
             }
             guard role.isLeader else { continue }
             // One decision often allows the next at once.
-            while decide(in: role.term) {}
+            while decide(in: role.term) || tendHooks(in: role.term) {}
         }
     }
 
@@ -238,6 +247,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         view.isPulling = upstream.status.state == .running
         view.address = address
+        view.featureLevel = state.settings.featureLevel
         view.now = UnixTime.now.seconds
         return view
     }
@@ -247,12 +257,44 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var view = view()
         memory.complete(&view, with: answers, at: .now())
         view.isOwnStep = monitor.locked { shared.ownStep.map { $0.step == view.settings.primary && $0.term == term } ?? false }
+        hooks.complete(&view, committed.snapshot.state.settings, at: .now())
         return view
     }
 
     /// Whether a majority still follows this node. Without this check, a former leader that was suspended for a while could change a server.
     private func isLeader(in term: UInt64) -> Bool {
         wait { [consensus] answer in consensus.loop.execute { consensus.confirmLeadership(term: term, completion: answer) } } ?? false
+    }
+
+    // MARK: - The hook
+
+    /// Starts and ends calls of the hook, and writes their results to the log.
+    ///
+    /// - Returns: whether the next decision can be made at once.
+    private func tendHooks(in term: UInt64) -> Bool {
+        guard !monitor.locked({ shared.isStopped }) else { return false }
+        let ended = hookRunner?.takeEnded() ?? []
+        for (call, failure) in ended { hooks.ended(call, failure: failure, at: .now()) }
+        let (hooks, now) = (hooks, UnixTime.now.seconds)
+        var trial = committed.snapshot.state.settings
+        if hooks.record(in: &trial, at: now) {
+            // The command that asked for the change shows the problems of the primary.
+            if let reason = hooks.cancellation, let name = trial.failover.openPrimary?.name {
+                note { $0.ended(at: name, failure: reason, at: .now()) }
+            }
+            let outcome: Consensus.Outcome? = wait { [self] answer in
+                consensus.loop.execute { [self] in
+                    do { try propose(term: term, completion: answer) { hooks.record(in: &$0, at: now) } } catch { answer(.rejected) }
+                }
+            }
+            guard case .committed = outcome else { return false }
+            return true
+        }
+        guard let hookRunner, ended.isEmpty else { return !ended.isEmpty }
+        hookRunner.keep(only: hooks.wanted)
+        let new = hooks.wanted.filter { !hookRunner.isRunning($0) }
+        if !new.isEmpty, isLeader(in: term) { for call in new { hookRunner.start(call) { [weak self] in self?.wake() } } }
+        return false
     }
 
     // MARK: - Steps in the log
@@ -334,6 +376,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .close(let cause, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
+        case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)
         case .standing(.held, let name, _, let reason):
             logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _):
@@ -393,7 +436,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
 extension LogState {
     /// The transactions that every server must get. This leaves out those that the cluster never got, and those whose loss a person has accepted.
-    fileprivate var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
+    var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
 }
 
 /// Hands a value from one thread to another one that waits for it.
@@ -422,6 +465,7 @@ extension FailoverDecision.Change {
         switch self {
         case .keep, .open: "\(PrimaryStep.Step.open)"
         case .trust: "trusted"
+        case .events: "events"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
         case .standing(let standing, _, _, _): "\(standing)"

@@ -115,6 +115,8 @@ struct KingbusNode: AsyncParsableCommand {
     var heartbeatInterval: String?
     @Option(help: "A number from 0 to 100. Of the nodes that have caught up, the one with the highest number leads (default: 50).")
     var leaderPriority: Int?
+    @Option(help: "A program that the leader runs before and after each change of the MySQL primary.", completion: .file())
+    var failoverHook: String?
     @Option(help: "A file with the key that encrypts passwords in the log (default: DATA-DIR/secret).", completion: .file())
     var secretFile: String?
     @Option(help: "Certificate of the peer port, PEM. The node also presents it when it connects to other nodes.", completion: .file())

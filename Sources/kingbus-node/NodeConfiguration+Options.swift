@@ -120,6 +120,7 @@ extension NodeConfiguration {
         guard (0...100).contains(leaderPriority) else {
             throw NodeError("--leader-priority must be a whole number from 0 to 100", exitCode: 64)
         }
+        failoverHook = try text(command.failoverHook, "failover-hook").map(Self.checkedHook)
         maxUserConnections = command.maxUserConnections ?? sources.value("max-user-connections").map { Int($0) ?? 0 }
         guard maxUserConnections ?? 1 >= 1 else {
             throw NodeError("--max-user-connections must be a whole number, at least 1", exitCode: 64)
@@ -248,7 +249,7 @@ extension NodeConfiguration {
         "upstream-password-file", "replica-user",
         "replica-password-file", "start-gtid-set", "server-id", "server-uuid", "segment-size", "retain-bytes", "retain-age",
         "min-free", "election-timeout", "heartbeat-interval", "leader-priority", "secret-file", "mysql-tls-cert", "mysql-tls-key",
-        "mysql-tls-ca", "mysql-require-tls", "max-user-connections",
+        "mysql-tls-ca", "mysql-require-tls", "max-user-connections", "failover-hook",
         "admin-tls-cert", "admin-tls-key", "admin-tls-ca", "admin-token-file", "admin-read-token-file", "insecure", "log-level",
         "log-format",
     ]

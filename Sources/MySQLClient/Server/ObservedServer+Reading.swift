@@ -37,6 +37,7 @@ extension ObservedServer {
             hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
         }
         try refresh(over: connection, waits: true)
+        try readEvents(over: connection)
     }
 
     private var isMySQL: Bool { !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !isKingbus }
@@ -53,9 +54,21 @@ extension ObservedServer {
     /// - Throws: ``ClientError``, with the code `server(.unknownSystemVariable)` if a plugin was removed in the meantime.
     package mutating func refresh(over connection: MySQLConnection) throws(ClientError) { try refresh(over: connection, waits: false) }
 
+    /// Asks a primary for its scheduled events. There may be thousands, so ``refresh(over:)`` does not. If the server refuses, or needs too long,
+    /// ``events`` keeps its value.
+    package mutating func readEvents(over connection: MySQLConnection) throws(ClientError) {
+        guard isPrimary, release >= ServerVersion(8, 0, 26) else { return }
+        do throws(ClientError) {
+            events = ServerEvents(try connection.query("\(Self.timedSelect) \(ServerEvents.columns)"))
+        } catch { guard case .server = error.code else { throw error } }
+    }
+
+    private var isPrimary: Bool { !isReadOnly || waitsForACK }
+
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
         (variables, grants) = (newer.variables, newer.grants)
+        events = newer.events ?? events
         if newer.slowCommits.isEmpty { binlogFilters = newer.binlogFilters }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
     }
@@ -63,6 +76,7 @@ extension ObservedServer {
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
         let before = executed
         try readVariables(connection)
+        if !isPrimary { events = nil }
         // The list of all sessions can be long, so it is not read while commits end.
         if !waits { if !isReadOnly, executed == before { try readSlowCommits(connection) } else { slowCommits = [] } }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []

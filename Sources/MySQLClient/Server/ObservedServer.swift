@@ -42,6 +42,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var persisted: [String: String]?
     /// `binlog_do_db` and `binlog_ignore_db`, if they are set.
     package var binlogFilters: [String: String] = [:]
+    /// Nil unless it is a primary: it accepts writes, or its commits wait for ACKs. See ``readEvents(over:)``.
+    package var events: ServerEvents?
     /// Nil if it was not asked.
     package var grants: Grants?
     /// What ``Requirement/all`` has found; see ``checkRequirements()``.

@@ -34,7 +34,7 @@ package struct FailoverDecision {
         /// answer to any node, which may be old.
         package var doubt: String?
         /// Whether the cluster pulls from the primary at the moment.
-        var isPulling = false
+        package var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
         package var isBarred = false
         /// Whether this leader has written the current step itself.
@@ -51,6 +51,11 @@ package struct FailoverDecision {
         var running: [String: ServerTask] = [:]
         /// What this leader's tasks have shown about each server.
         var evidence: [String: Evidence] = [:]
+        /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
+        var waitsForHook = false
+        /// Whether Kingbus has tried to enable scheduled events just now.
+        var areEventsResting = false
+        var featureLevel = FeatureLevel.supported
         /// The address at which replicas connect to this node.
         var address: HostPort?
         /// Seconds since 1970.
@@ -82,6 +87,7 @@ package struct FailoverDecision {
         case close(PrimaryStep.Cause, target: String = "", doubt: String? = nil)
         case choose(String)
         case open(String)
+        case events(ScheduledEvents)
         case standing(RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "")
 
         /// - Parameter epoch: the epoch of the view that led to this change.
@@ -105,6 +111,7 @@ package struct FailoverDecision {
                 // Only a person can have let clients write at a candidate that is given up. So a crash there proves nothing.
                 return settings.setStanding(.left, of: primary.server, reason: "its commits have never waited for the cluster")
             case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
+            case .events(let events): return settings.remember(events)
             case .standing(let standing, let name, let surplus, let reason):
                 return settings.setStanding(standing, of: name, surplus: surplus, reason: reason)
             }
@@ -132,7 +139,7 @@ package struct FailoverDecision {
     var next: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
         switch primary.step {
-        case .open: return keepOpen(primary) ?? tendOthers() ?? runningTask ?? .wait(for: "")
+        case .open: return keepOpen(primary) ?? tendOthers() ?? tendEvents() ?? runningTask ?? .wait(for: "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
         case .closed: return choose(besides: view.failed) ?? tendOthers() ?? .wait(for: "a server that can become the primary")
@@ -151,6 +158,7 @@ package struct FailoverDecision {
     private func keepOpen(_ primary: PrimaryStep) -> Action? {
         let name = primary.server
         guard let facts = facts[name] else { return view.isPrimarySilent ? replace(because: .silence) : nil }
+        if isPrimaryStuck, let action = replace(because: .stuck) { return action }
         guard !view.resting.contains(name), view.running[name] == nil else { return nil }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
@@ -246,11 +254,12 @@ package struct FailoverDecision {
             // A statement of an earlier leader may still wait for a lock there, and make the server read-only later.
             return view.isOwnStep || view.stepAge >= Self.lockTimeout ? .change(.keep) : .wait(for: "an earlier change to end")
         }
+        if view.waitsForHook { return .wait(for: "the hook before-change") }
         guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
         guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
         // If the person named a server, only that one can be the next primary.
         let candidates = candidates(besides: [name]).filter { primary.target.isEmpty || $0 == primary.target }
-        guard !candidates.contains(where: hasEverything) else { return .change(.close(.request)) }
+        guard !candidates.contains(where: hasEverything) else { return rememberEvents() ?? .change(.close(.request)) }
         guard candidates.isEmpty else { return .wait(for: "\(candidates.joined(separator: " or ")) to have everything") }
         return .wait(
             for: primary.target.isEmpty
@@ -315,7 +324,7 @@ package struct FailoverDecision {
         // Otherwise clients would write there before its commits wait for an ACK.
         if !facts.isReadOnly, name != primary.target || !isPromotedByHand(name) { return .perform(.makeReadOnly, on: name) }
         if facts.isReplicating { return .perform(.endReplication, on: name) }
-        return .change(.open(name))
+        return view.waitsForHook ? .wait(for: "the hook closed") : .change(.open(name))
     }
 }
 

@@ -7,6 +7,8 @@ import NIOCore
 struct FailoverMemory: Sendable {
     /// The pause after a failed task, before the same server is changed again.
     static let rest = TimeAmount.seconds(2)
+    /// The pause between two attempts to enable events. The primary's answers show them only every five seconds.
+    private static let eventsRest = TimeAmount.seconds(10)
 
     /// When this node began to lead. Earlier answers do not count, because they may be older than its log.
     private var beganAt: NIODeadline?
@@ -18,6 +20,7 @@ struct FailoverMemory: Sendable {
     /// When each server was last changed.
     private var changedAt: [String: NIODeadline] = [:]
     private var restsUntil: [String: NIODeadline] = [:]
+    private var eventsRestUntil = NIODeadline.uptimeNanoseconds(0)
     /// When a setting of each server was last restored.
     private var restoredAt: [String: NIODeadline] = [:]
     /// The transactions that each former primary must have before clients can read from it again.
@@ -53,6 +56,7 @@ struct FailoverMemory: Sendable {
         view.resting = Set(restsUntil.filter { $0.value > now }.keys)
         view.restored = Set(restoredAt.filter { now - $0.value < Self.rest }.keys)
         view.running = running
+        view.areEventsResting = eventsRestUntil > now
         view.evidence = evidence
     }
 
@@ -87,6 +91,8 @@ struct FailoverMemory: Sendable {
         guard let task = running.removeValue(forKey: name) else { return }
         let hasFailed = outcome.failure != nil
         changedAt[name] = now
+        // Its failure must not keep a person from changing the primary.
+        if case .enableEvents = task { return eventsRestUntil = now + Self.eventsRest }
         if !hasFailed, case .replicate = task { goals[name] = nil }
         if task.isRestoring { restoredAt[name] = now } else { restsUntil[name] = hasFailed ? now + Self.rest : nil }
         if hasFailed, step?.server == name, step?.step == .chosen { failed.insert(name) }

@@ -28,6 +28,8 @@ enum ServerTask: Hashable, Sendable {
     /// Replicate from the cluster again, first the transactions that the server committed itself and has lost, and let clients connect as soon
     /// as it has ``ServerTarget/required``.
     case replicate(gettingBack: GTIDSet)
+    /// Enable these scheduled events at the primary, with their definers. If there are many, it enables some of them.
+    case enableEvents([ScheduledEvents.Name])
 
     /// How a task has ended.
     struct Outcome: Hashable, Sendable {
@@ -63,6 +65,7 @@ extension ServerTask {
         case .undo: "undo"
         case .giveAway: "give away"
         case .replicate: "replicate"
+        case .enableEvents: "enable events"
         }
     }
 
@@ -80,6 +83,7 @@ extension ServerTask {
         case .undo(let surplus): "undo \(surplus.count) transactions that only it has"
         case .giveAway: "use the GTIDs of transactions that were undone"
         case .replicate: "replicate"
+        case .enableEvents: "enable scheduled events"
         }
     }
 
@@ -106,6 +110,7 @@ extension ServerTask {
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
         case .giveAway(let gtids, _): try ServerSession(at: target).giveAway(gtids)
         case .replicate(let lost): try ServerSession(at: target).replicate(until: target.required, gettingBack: lost)
+        case .enableEvents(let events): try ServerSession(at: target).enable(events)
         }
     }
 

@@ -53,6 +53,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
     private var wasSilent = false
+    /// What the server had committed when the first thread last asked for its events.
+    private var eventsReadAt = GTIDSet()
     /// The last reason that was logged.
     private var problem: String?
 
@@ -168,8 +170,16 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private func question() throws(ClientError) -> ObservedServer {
         if case (let connection, var facts)? = session {
             let newer = monitor.locked { shared.complete.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
-            if let newer, newer.facts.serverUUID == facts.serverUUID { facts.adopt(newer.facts) }
+            if let newer, newer.facts.serverUUID == facts.serverUUID {
+                facts.adopt(newer.facts)
+                eventsReadAt = GTIDSet()
+            }
             try facts.refresh(over: connection)
+            // A person may have disabled an event just before a planned change.
+            if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
+                try facts.readEvents(over: connection)
+                eventsReadAt = facts.executed
+            }
             // A leader has opened it. Without this, the next leader would open it again after a person has made it read-only.
             if !facts.isReadOnly { facts.hasSavedSwitch = false }
             session = (connection, facts)

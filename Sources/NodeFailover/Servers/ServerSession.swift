@@ -116,8 +116,8 @@ struct ServerSession {
         try secureStart()
     }
 
-    func giveAway(_ gtids: GTIDSet) throws(ServerTaskError) {
-        let end = ContinuousClock.now + Self.timeout.empties
+    func giveAway(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
+        let end = ContinuousClock.now + time
         var batch = StatementBatch()
         for entry in gtids.entries {
             for range in entry.ranges {
@@ -125,7 +125,8 @@ struct ServerSession {
                     guard let gtid = GTID(tsid: entry.tsid, number: number) else { continue }
                     // If the server has the GTID already, it skips the transaction.
                     for sql in ["SET SESSION gtid_next = '\(gtid)'", "BEGIN", "COMMIT"] { batch.append(Array(sql.utf8).span.bytes) }
-                    guard batch.isFull else { continue }
+                    // Each commit waits for the cluster, so a full batch could take many seconds.
+                    guard batch.isFull || number.isMultiple(of: 100) else { continue }
                     try run(&batch)
                     if ContinuousClock.now > end { return }
                 }

@@ -79,14 +79,18 @@ struct SurplusExamination {
     func reasonToKeep(doubt: String?) -> String? {
         let unseen = surplus.subtracting(seen)
         guard unseen.isEmpty else {
-            return "its binary log no longer has transactions that only it has: \(unseen.brief). \(Cure(needsCopy: true).hint(at: nil))"
+            return "\(Self.purged): \(unseen.brief). \(Cure(needsCopy: true).hint(at: nil))"
         }
         guard let firstFile else { return nil }
         let reason = doubt ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : nil)
-        return reason.map {
-            "it has transactions that may have been reported to clients, and that no other server has (\($0)): \(changes.brief)"
-        }
+        return reason.map { "\(Self.reported) (\($0)): \(changes.brief)" }
     }
+
+    private static let purged = "its binary log no longer has transactions that only it has"
+    private static let reported = "it has transactions that may have been reported to clients, and that no other server has"
+
+    /// Whether a text comes from ``reasonToKeep(doubt:)``.
+    static func isReasonToKeep(_ text: String) -> Bool { text.hasPrefix(purged) || text.hasPrefix(reported) }
 }
 
 extension SurplusExamination {
@@ -118,7 +122,7 @@ extension ServerBinlog {
     private static let maxSetBytes = 16 << 20
 
     /// The beginning of the next event; nil at the end of the file. The rest of the event is skipped.
-    fileprivate func nextEvent() throws -> [UInt8]? {
+    func nextEvent() throws -> [UInt8]? {
         var event = try read(EventHeader.byteCount)
         guard !event.isEmpty else { return nil }
         let header = try EventHeader(decoding: event.span.bytes)
@@ -130,7 +134,7 @@ extension ServerBinlog {
     }
 
     /// The next `count` bytes; fewer at the end of the file.
-    fileprivate func read(_ count: Int) throws -> [UInt8] {
+    func read(_ count: Int) throws -> [UInt8] {
         guard count > 0 else { return [] }
         return try [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             let bytes = UnsafeMutableRawBufferPointer(buffer)

@@ -66,8 +66,8 @@ struct FailoverCommand: AsyncParsableCommand {
             let answer = try await client.post("/v1/failover", request)
             let left = try answer.decoded(FailoverAnswer.self).epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
-            let primary = try await waitForPrimary(&progress, client, answer.endpoint, until: deadline)
-            try await waitForWrites(to: primary.name, client, until: deadline)
+            let primary = try await Self.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
+            try await Self.waitForWrites(to: primary.name, client, until: deadline)
             let milliseconds = (ContinuousClock.now - begin) / .milliseconds(1)
             let seconds = (milliseconds / 10).rounded() / 100
             switch connection.output {
@@ -92,7 +92,7 @@ struct FailoverCommand: AsyncParsableCommand {
         }
 
         /// - Parameter endpoint: the node that has accepted the request. Others may not know of it yet.
-        private func waitForPrimary(
+        static func waitForPrimary(
             _ progress: inout FailoverProgress, _ client: AdminClient, _ endpoint: String, until deadline: ContinuousClock.Instant
         ) async throws(ClusterError) -> (name: String, epoch: UInt64) {
             while true {
@@ -111,7 +111,7 @@ struct FailoverCommand: AsyncParsableCommand {
             }
         }
 
-        private func ask(_ client: AdminClient, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer {
+        private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer {
             do throws(ClusterError) { return try await client.get("/v1/servers", from: endpoint) } catch {
                 guard error.code == .unreachable else { throw error }
                 return try await client.get("/v1/servers")
@@ -120,7 +120,7 @@ struct FailoverCommand: AsyncParsableCommand {
 
         /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times:
         /// the leader more often, and the others once a second.
-        private func waitForWrites(
+        static func waitForWrites(
             to name: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
         ) async throws(ClusterError) {
             let path = "/v1/servers/\(AdminClient.encoded(pathPart: name))/primary"

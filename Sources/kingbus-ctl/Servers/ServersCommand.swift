@@ -15,7 +15,7 @@ struct ServersCommand: AsyncParsableCommand {
               kingbus-ctl servers add db2 mysql://kingbus@db2 --priority 50
               kingbus-ctl servers list
             """,
-        subcommands: [List.self, Add.self, Remove.self, Rejoin.self, TrimCommand.self]
+        subcommands: [List.self, Add.self, Remove.self, Rejoin.self, ErrantCommand.self, AdoptCommand.self, TrimCommand.self]
     )
 
     struct List: CtlCommand {

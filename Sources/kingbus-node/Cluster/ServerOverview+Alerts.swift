@@ -19,13 +19,15 @@ extension ServerOverview {
         guard let primary = settings.primary else { return readerAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         return [missingPrimary(primary)].compactMap(\.self) + servers.flatMap(alerts) + [missingSuccessor].compactMap(\.self) + readerAlerts
+            + hookAlerts
     }
 
     func alerts(about server: RegisteredServer) -> [AlertAnswer] {
         var alerts = [held(server), login(server)]
         guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
-        alerts += isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]
+        alerts +=
+            isPrimary(server) ? [writes(server, facts), waiting(server, facts), stoppedEvents(server, facts)] : [writable(server, facts)]
         alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts)]
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
@@ -34,7 +36,7 @@ extension ServerOverview {
     }
 
     /// The last failure of a task for a server, as the end of a message.
-    private func failure(at server: RegisteredServer) -> String {
+    func failure(at server: RegisteredServer) -> String {
         server.name == added ? "" : cluster.failover.problems[server.name].map { "; Kingbus's last attempt: \($0)" } ?? ""
     }
 
@@ -87,11 +89,13 @@ extension ServerOverview {
         }
         guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
         let hint =
-            cluster.leader == nil || cluster.upstream.state != .running
-            ? "Commits wait until a majority of the nodes runs, and the leader reads from it."
-            : facts.isLocked
-                ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
-                : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
+            view.progress[name]?.waitsForDisk == true
+            ? stuckHint(name)
+            : cluster.leader == nil || cluster.upstream.state != .running
+                ? "Commits wait until a majority of the nodes runs, and the leader reads from it."
+                : facts.isLocked
+                    ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
+                    : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
         return AlertAnswer(code: .primaryStuck, message: "\(name) is the primary, and its clients wait: \(reason)", hint: hint)
     }
 
@@ -142,9 +146,14 @@ extension ServerOverview {
         // A person who lets it rejoin gives these up, whatever it was held for.
         let surplus = view.facts[name]?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
+        let errant =
+            server.isHeldForOwnTransactions
+            ? "See them with kingbus-ctl servers errant \(name). If they may stay only there, add --cover --force: that needs no copy and undoes nothing."
+            : ""
+        let steps = reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."
         return AlertAnswer(
             code: .serverHeld, message: "\(name) waits for a person: \(reason)",
-            hint: reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name).")
+            hint: [steps, errant].filter { !$0.isEmpty }.joined(separator: " "))
     }
 
     private func login(_ server: RegisteredServer) -> AlertAnswer? {
@@ -270,7 +279,7 @@ extension ServerOverview {
         let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
         return AlertAnswer(
             code: .serverWritable, message: "\(name) accepts writes, and is not the primary",
-            hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl failover --to \(name) --force. " : "")
+            hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). " : "")
                 + Cure(["SET GLOBAL super_read_only = ON"]).hint(at: name))
     }
 
@@ -282,7 +291,7 @@ extension ServerOverview {
             return AlertAnswer(
                 code: .serverUnsuitable,
                 message: "\(name) has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
-                hint: "Kingbus looks at them while there is a primary.")
+                hint: "Kingbus looks at them while there is a primary. See them with kingbus-ctl servers errant \(name).")
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {

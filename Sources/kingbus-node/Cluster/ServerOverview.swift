@@ -15,6 +15,7 @@ struct ServerOverview: Sendable {
     var loginFailures: [String: ClientError] = [:]
     /// The server that was registered just now. Its facts are from before Kingbus changed its settings.
     var added: String?
+    var history = History()
 
     var settings: FailoverSettings { view.settings }
     var decision: FailoverDecision { FailoverDecision(view) }

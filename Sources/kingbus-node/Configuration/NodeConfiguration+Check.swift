@@ -33,6 +33,15 @@ extension NodeConfiguration {
         }
     }
 
+    /// Refuses a hook that cannot be run. Otherwise that would show only in a failover.
+    static func checkedHook(_ path: String) throws(NodeError) -> String {
+        guard access(path, X_OK) == 0, access(path + "/", F_OK) != 0 else {
+            throw NodeError(
+                "--failover-hook \(path) is not a program that this user may run; give its path, without arguments", exitCode: 64)
+        }
+        return path
+    }
+
     /// The folder in which the node would create its data directory.
     var dataDirectoryParent: String {
         let parts = dataDirectory.split(separator: "/").dropLast()

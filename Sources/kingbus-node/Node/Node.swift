@@ -105,7 +105,9 @@ final class Node: AdminBackend, Sendable {
             options: Upstream.Options(
                 spoolDirectory: log.spoolDirectory, startSet: configuration.startSet, address: configuration.mysqlAdvertise), logger: logger
         )
-        failover = Failover(consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise, logger: logger)
+        failover = Failover(
+            consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise,
+            hook: configuration.failoverHook, logger: logger)
         mysql = try Self.makeService(configuration, committed, log, state, sealer, ports.budgets.serving, logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)

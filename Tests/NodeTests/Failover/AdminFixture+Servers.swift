@@ -28,6 +28,21 @@ extension AdminFixture {
         return TrimAnswer(gtidSet: content.gtidSet)
     }
 
+    func errantAnswer(of name: String) -> ErrantAnswer {
+        let transaction = ErrantTransaction(gtid: "u2:1", time: "2026-01-31T10:20:30Z", changesData: true, summary: "rows of d.t")
+        return ErrantAnswer(gtidSet: "u2:1-2", changingGTIDSet: "u2:1", unreadGTIDSet: "u2:2", transactions: [transaction])
+    }
+
+    func coverErrant(of name: String, _ request: CoverRequest) -> CoverAnswer {
+        note("cover \(request.gtidSet ?? "all") of \(name)\(request.force == true ? " by force" : "")")
+        return CoverAnswer(coveredGTIDSet: "u2:1", remainingGTIDSet: "")
+    }
+
+    func adoptServer(_ name: String) -> FailoverAnswer {
+        note("adopt \(name)")
+        return FailoverAnswer(epoch: 4)
+    }
+
     func reasonNotToWrite(to name: String) -> String? { name == "db1" ? nil : "it is not the primary" }
 
     func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? { maxLag ?? 5 < 5 ? "it is 5 s behind" : nil }

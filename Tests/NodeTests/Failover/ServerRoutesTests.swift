@@ -25,6 +25,14 @@ import Testing
             ])
     }
 
+    @Test func `errant transactions are covered, and a server is adopted`() async throws {
+        let fixture = AdminFixture()
+        #expect(try await fixture.ask(.post, "/v1/servers/db2/errant").status == 200)
+        #expect(try await fixture.change(.post, "/v1/servers/db2/errant", #"{"gtid_set":"u2:1","force":true}"#).status == 200)
+        #expect(try await fixture.ask(.post, "/v1/servers/db2/adopt").status == 202)
+        #expect(fixture.changed == ["cover all of db2", "cover u2:1 of db2 by force", "adopt db2"])
+    }
+
     @Test func `a request for another primary is accepted before it is done, and needs no body`() async throws {
         let fixture = AdminFixture()
         let reply = try await fixture.change(.post, "/v1/failover", #"{"to":"db2","force":true,"epoch":7}"#)

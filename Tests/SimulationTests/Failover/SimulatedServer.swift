@@ -242,7 +242,7 @@ final class SimulatedServer {
         switch task {
         case .open: (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
         case .restoreWaiting: (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false)
-        case .restorePrimary: break
+        case .restorePrimary, .enableEvents: break
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
         case .receive: isReplicating = true

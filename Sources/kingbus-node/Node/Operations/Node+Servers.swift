@@ -15,7 +15,7 @@ extension Node {
     func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
         ServerOverview(
             view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(committed.snapshot.state.serverUUID)",
-            loginFailures: failover.watch.loginFailures)
+            loginFailures: failover.watch.loginFailures, history: committed.snapshot.state.settings.history)
     }
 
     func serversAnswer() -> ServersAnswer { serverOverview().answer }
@@ -121,7 +121,7 @@ extension Node {
         return TrimAnswer(gtidSet: "\(surplus.intersection(last))")
     }
 
-    private static func set(_ text: String, _ key: String) throws(AdminError) -> GTIDSet {
+    static func set(_ text: String, _ key: String) throws(AdminError) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: text) } catch {
             throw .badRequest("\"\(key)\" is not a GTID set: \(error.reason)")
         }

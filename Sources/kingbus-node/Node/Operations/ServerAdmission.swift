@@ -128,7 +128,8 @@ struct ServerAdmission: Sendable {
                 "own_transactions",
                 "it has transactions that the cluster does not have: \(surplus.brief)",
                 hint: isOwn
-                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data."
+                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. "
+                        + "If they change no data, an empty transaction with each of these GTIDs at the primary is enough instead."
                     : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
                         + "If the primary lacks them as well, give it a new copy of the primary's data.")
         }

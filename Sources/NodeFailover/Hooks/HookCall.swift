@@ -1,0 +1,55 @@
+import Common
+import FoundationEssentials
+import MySQLClient
+
+/// One run of the program of `--failover-hook`: its argument and its input.
+struct HookCall: Hashable, Sendable {
+    /// The argument before a planned change. The other ones are the names of events of the history.
+    static let beforeChange = "before-change"
+
+    var name: String
+    /// The number of its event in the history; nil if the history does not have it.
+    var number: UInt64?
+    var epoch: UInt64
+    /// One line of JSON.
+    var input: String
+
+    /// - Parameters:
+    ///   - name: nil for that of the event's kind.
+    ///   - event: it has the number 0 if it is not in the history.
+    init(_ name: String? = nil, for event: HistoryEvent, in settings: ClusterSettings) {
+        let isRecorded = event.number > 0
+        self.name = name ?? event.kind.rawValue
+        number = isRecorded ? event.number : nil
+        epoch = isRecorded ? event.epoch : settings.failover.primary?.epoch ?? 0
+        // A change with --force has no step before this one.
+        let isForced = settings.history.events.contains { [epoch] in $0.kind == .closed && $0.epoch == epoch && $0.duration == nil }
+        var fields: [String: Field] = [
+            "event": .text(self.name), "epoch": .number(epoch), "message": .text(event.message),
+            "cause": event.cause.map { .text("\($0)") } ?? .null,
+            "planned": .flag(event.cause == .request && ([.leaving, .failed].contains(event.kind) || !isForced)),
+        ]
+        for (key, server) in [("from", event.from), ("to", event.to), ("server", event.subject)] {
+            let url = settings.failover[server].flatMap { try? MySQLURL(parsing: $0.url) }
+            fields[key] = server.isEmpty ? .null : .text(server)
+            fields["\(key)_address"] = url.map { .text("\(HostPort(host: $0.host, port: $0.port))") } ?? .null
+        }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        input = String(decoding: (try? encoder.encode(fields)) ?? Data(), as: UTF8.self) + "\n"
+    }
+
+    private enum Field: Encodable {
+        case text(String), number(UInt64), flag(Bool), null
+
+        func encode(to encoder: any Encoder) throws {
+            var container = encoder.singleValueContainer()
+            switch self {
+            case .text(let value): try container.encode(value)
+            case .number(let value): try container.encode(value)
+            case .flag(let value): try container.encode(value)
+            case .null: try container.encodeNil()
+            }
+        }
+    }
+}

@@ -1,0 +1,107 @@
+import Common
+import NIOCore
+
+/// Decides for which events a leader runs its hook, and when a change of the primary waits for it. It is a value without IO or a clock.
+///
+///     schedule.complete(&view, settings, at: .now())  // before each decision
+///     schedule.wanted                                 // the calls that should be under way
+///     schedule.ended(call, failure: nil, at: .now())
+///     schedule.record(in: &settings, at: now)         // one entry of the log, if it returns true
+///
+/// A change waits for `before-change` and `closed`. These begin at once, so that the hook of an earlier event never delays a failover. The other
+/// events follow each other in the order of the history. The log has the end of each, so the next leader repeats only those that have not ended.
+struct HookSchedule: Sendable {
+    /// The call that the current step waits for.
+    private struct Gate {
+        var call: HookCall
+        var endedAt: NIODeadline?
+        var failure: String?
+
+        var isCancelling: Bool { call.name == HookCall.beforeChange && failure != nil }
+    }
+
+    private let hasHook: Bool
+    private var gate: Gate?
+    /// The calls after which no step waits, the oldest first.
+    private var queue: [HookCall] = []
+    /// The calls that have ended, by the numbers of their events, with their failures. They are kept until the log has them.
+    private var ends: [UInt64: String?] = [:]
+    /// The settings at the last decision, while the cluster's feature level has no history. Events are then found by comparing them.
+    private var settingsWithoutHistory: ClusterSettings?
+
+    init(hasHook: Bool) { self.hasHook = hasHook }
+
+    var wanted: [HookCall] { (gate.flatMap { $0.endedAt == nil ? [$0.call] : nil } ?? []) + queue.prefix(1) }
+
+    /// Takes note of new events, and tells the decision whether to wait.
+    ///
+    /// - Parameter settings: not older than those of the view.
+    mutating func complete(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
+        guard hasHook else { return }
+        takeEvents(settings)
+        updateGate(view, settings, at: now)
+        guard let gate else { return }
+        view.waitsForHook = gate.endedAt == nil || gate.isCancelling
+        // The time that a planned change may take begins after its hook.
+        guard gate.call.name == HookCall.beforeChange else { return }
+        view.stepAge = min(view.stepAge, Double((now - (gate.endedAt ?? now)).nanoseconds) / 1e9)
+    }
+
+    private mutating func takeEvents(_ settings: ClusterSettings) {
+        let due = settings.history.awaitingHook
+        ends = ends.filter { number, _ in due.contains { $0.number == number } }
+        var new = due.filter { event in !ends.keys.contains(event.number) && !queue.contains { $0.number == event.number } }
+        if settings.featureLevel < .five, let old = settingsWithoutHistory { new += settings.events(since: old).filter(\.kind.hasHook) }
+        settingsWithoutHistory = settings.featureLevel < .five ? settings : nil
+        queue += new.filter { $0.kind != .closed }.map { HookCall(for: $0, in: settings) }
+    }
+
+    private mutating func updateGate(_ view: FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
+        // A planned change that another leader began is given up.
+        guard let step = view.settings.primary, step.step != .open, step.step != .leaving || view.isOwnStep else { return gate = nil }
+        let name = step.step == .leaving ? HookCall.beforeChange : HistoryEvent.Kind.closed.rawValue
+        guard gate?.call.name != name || gate?.call.epoch != step.epoch else { return }
+        let event: HistoryEvent =
+            if step.step == .leaving {
+                HistoryEvent(
+                    .leaving, "\(step.server) is to be replaced", subject: step.server, from: step.server, to: step.target, cause: .request)
+            } else {
+                settings.history.events.last { $0.kind == .closed && $0.epoch == step.epoch }
+                    ?? HistoryEvent(
+                        .closed, "\(step.former) is closed: \(step.cause.text)", subject: step.former, from: step.former, to: step.target,
+                        cause: step.cause)
+            }
+        let hasEnded = event.kind == .closed && event.hook != .due
+        gate = Gate(call: HookCall(name, for: event, in: settings), endedAt: hasEnded ? now : nil)
+    }
+
+    /// - Parameter failure: completes "the hook …"; nil if it has succeeded.
+    mutating func ended(_ call: HookCall, failure: String?, at now: NIODeadline) {
+        if gate?.call == call { gate = Gate(call: call, endedAt: now, failure: failure) }
+        if queue.first == call { queue.removeFirst() }
+        if let number = call.number { ends[number] = .some(failure) }
+    }
+
+    /// Why the planned change is to be given up; nil if it is not.
+    var cancellation: String? {
+        gate.flatMap { $0.isCancelling ? $0.failure : nil }.map { "the hook \(HookCall.beforeChange) has cancelled the change: it \($0)" }
+    }
+
+    /// Notes the ends of calls, and gives up a change that the hook has cancelled.
+    ///
+    /// - Parameter now: seconds since 1970.
+    /// - Returns: whether anything was changed.
+    func record(in settings: inout ClusterSettings, at now: UInt64) -> Bool {
+        var isChanged = false
+        let step = settings.failover.primary
+        for event in settings.history.awaitingHook {
+            // Such a hook may power off a server, which may be the primary again by now.
+            let isLate = event.kind == .closed && (event.epoch != step?.epoch || settings.failover.openPrimary != nil)
+            guard !hasHook || isLate || ends.keys.contains(event.number) else { continue }
+            if settings.history.endHook(of: event.number, failure: ends[event.number] ?? nil) { isChanged = true }
+        }
+        guard let cancellation, let step, step.epoch == gate?.call.epoch, settings.keepPrimary(at: now) else { return isChanged }
+        settings.note(HistoryEvent(.cancelled, cancellation, subject: step.server))
+        return true
+    }
+}

@@ -1,0 +1,34 @@
+import Common
+import MySQLClient
+
+extension ServerSession {
+    /// How long one task enables events. The next one continues.
+    private static let maxTime = Duration.seconds(2)
+
+    /// Enables those of the events that replication has disabled. If one fails, the others are still enabled.
+    func enable(_ events: [ScheduledEvents.Name]) throws(ServerTaskError) {
+        let (wanted, end) = (Set(events), ContinuousClock.now + Self.maxTime)
+        try run("SET SESSION lock_wait_timeout = 1")
+        let rows = try run(
+            "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, CHARACTER_SET_CLIENT, COLLATION_CONNECTION FROM information_schema.EVENTS "
+                + "WHERE STATUS LIKE '%SIDE_DISABLED'")
+        var failure: ServerTaskError?
+        for row in rows.rows.indices where ContinuousClock.now < end {
+            let values = (0..<5).map { rows.text(row: row, column: $0) ?? "" }
+            // A user's name can have an @, and a host's cannot.
+            guard wanted.contains(.init(database: values[0], name: values[1])), let at = values[2].lastIndex(of: "@") else { continue }
+            // Without DEFINER, the event would run as the user of Kingbus.
+            let definer = "\(Self.quoted(values[2][..<at]))@\(Self.quoted(values[2][at...].dropFirst()))"
+            let statement = "ALTER DEFINER = \(definer) EVENT \(Self.quoted(values[0])).\(Self.quoted(values[1])) ENABLE"
+            // The event takes on the session's character sets, and its body is read with them. Other names than ASCII ones need UTF-8.
+            let characterSet = statement.allSatisfy(\.isASCII) ? values[3] : "utf8mb4"
+            do throws(ServerTaskError) {
+                try run("SET character_set_client = \(Self.quoted(characterSet)), collation_connection = \(Self.quoted(values[4]))")
+                try run(statement)
+            } catch { failure = failure ?? error }
+        }
+        if let failure { throw failure }
+    }
+
+    private static func quoted(_ name: some StringProtocol) -> String { String(decoding: ByteSink.identifier(String(name)), as: UTF8.self) }
+}

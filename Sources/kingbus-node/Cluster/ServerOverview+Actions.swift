@@ -1,0 +1,53 @@
+import ClusterAPI
+import Common
+import MySQLClient
+import NodeBase
+import NodeFailover
+
+/// Alerts about what should happen around a change of the primary: the replacement of one that cannot commit, scheduled events, and the hook.
+extension ServerOverview {
+    /// How long the failure of a hook is an alert, in seconds. Nothing shows when a person has done its work.
+    private static let hookAlertSeconds: UInt64 = 3600
+
+    /// What to do about a primary whose commits wait for its disk.
+    func stuckHint(_ name: String) -> String {
+        let check = "If this is not one very large transaction, check whether its disk is full or hangs"
+        guard let limit = settings.policy.stuckSeconds else {
+            return "\(check), or leave it with kingbus-ctl failover --force. "
+                + "With kingbus-ctl failover settings --stuck-after, Kingbus does that by itself."
+        }
+        let reason =
+            decision.reasonNotToReplace ?? (decision.candidates(besides: [name]).isEmpty ? "no other server can become the primary" : nil)
+        return reason.map { "\(check). Kingbus does not replace it: \($0)." } ?? "Kingbus replaces it when this has lasted \(limit) s."
+    }
+
+    func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+        guard case let events = decision.stoppedEvents, !events.isEmpty else { return nil }
+        let privilege = facts.release >= ServerVersion(8, 2, 0) ? "SET_ANY_DEFINER" : "SET_USER_ID"
+        let grant =
+            facts.grants.flatMap { $0.has("SUPER") ? nil : $0.statement(for: [privilege]) }.map { "Run on the primary: \($0). " } ?? ""
+        let isEnabling = settings.policy.enablesEvents
+        return AlertAnswer(
+            code: .eventsDisabled,
+            message: "\(server.name) is the primary, and does not run scheduled events that ran before: \(events.brief)"
+                + (isEnabling ? failure(at: server) : ""),
+            hint: grant + (isEnabling ? "Kingbus tries to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
+                + "Or enable each one there with ALTER DEFINER = … EVENT … ENABLE. If one is not needed, disable it with ALTER EVENT.")
+    }
+
+    /// The hooks that have failed lately, unless the same event has succeeded since.
+    var hookAlerts: [AlertAnswer] {
+        var last: [[String]: HistoryEvent] = [:]
+        // A failover goes on after the hook for `closed`, whatever its result.
+        for event in history.events where event.kind.hasHook && event.kind != .closed && event.hook != .due {
+            last[[event.kind.rawValue, event.cause == nil ? event.subject : ""]] = event
+        }
+        return last.values.sorted { $0.number < $1.number }.compactMap { event in
+            guard case .failed(let failure) = event.hook, event.time / 1000 + Self.hookAlertSeconds > view.now else { return nil }
+            return AlertAnswer(
+                code: .hookFailed,
+                message: "the hook \(event.kind.rawValue) for \(event.subject) at \(UnixTime.text(event.time / 1000)) \(failure)",
+                hint: "Do by hand what the hook should have done. Its output is in the log of the node that led then.")
+        }
+    }
+}
