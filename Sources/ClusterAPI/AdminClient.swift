@@ -157,8 +157,8 @@ package struct AdminClient: Sendable {
         try await send(.POST, path, try JSON.encode(body))
     }
 
-    package func delete(_ path: String) async throws(ClusterError) -> Answer {
-        try await send(.DELETE, path, try JSON.encode(NoParameters()))
+    package func delete(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ClusterError) -> Answer {
+        try await send(.DELETE, path, try JSON.encode(body))
     }
 
     /// The longest time for an answer that a node delays until there is news. A node does that for 30 seconds at most.

@@ -9,7 +9,7 @@ extension AdminRoutes {
         [
             .read("/v1/servers", "The MySQL servers among which the cluster chooses the primary.", node.serversAnswer),
             .change(
-                .post, "/v1/servers", "Registers a MySQL server, or changes the address, password or priority of one.",
+                .post, "/v1/servers", "Registers a MySQL server, or changes the address, password, priority or zone of one.",
                 body: node.addServer),
             .change(
                 .delete, "/v1/servers", "Removes a MySQL server from the list.",
@@ -58,7 +58,9 @@ extension AdminRoutes {
             },
             AdminRoute(
                 method: .post, path: "/v1/failover",
-                summary: "Begins to make another server the primary: the one that is named, or the best one.", body: FailoverRequest.self,
+                summary:
+                    "Begins to make another server the primary: the one that is named, or the best one. With dry_run, nothing is changed.",
+                body: FailoverRequest.self,
                 success: .accepted, answer: .json(FailoverAnswer.self)
             ) { (request) async throws(AdminError) in
                 let body = request.body

@@ -52,6 +52,13 @@ package protocol AdminBackend: Sendable {
     func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer
     func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer
 
+    func failoverSettingsAnswer() async -> FailoverSettingsAnswer
+    func setFailoverSettings(_ change: FailoverSettingsChange) async throws(AdminError) -> FailoverSettingsAnswer
+    func maintenanceAnswer() async -> MaintenanceListAnswer
+    func beginMaintenance(_ request: MaintenanceRequest) async throws(AdminError) -> MaintenanceListAnswer
+    func endMaintenance(_ end: MaintenanceEnd) async throws(AdminError) -> MaintenanceListAnswer
+    func historyAnswer() async -> HistoryAnswer
+
     func retentionAnswer() async -> RetentionAnswer
     func setRetention(_ change: RetentionChange) async throws(AdminError) -> RetentionAnswer
     func purge(_ request: PurgeRequest) async throws(AdminError) -> PurgeAnswer
@@ -78,7 +85,7 @@ enum AdminRoutes {
         }
         return [
             cluster(node), members(node), upstream(node), servers(node), failover(node), retention(node), consumers(node), users(node),
-            probes(node), [description],
+            controls(node), probes(node), [description],
         ].flatMap(\.self)
     }
 

@@ -4,8 +4,7 @@ enum OpenAPIDescriptions {
     static func text(of field: String, in schema: String) -> String? { texts["\(schema).\(field)"] ?? texts[field] }
 
     /// By field, or by object and field if the field means something else there.
-    private static let texts = cluster.merging(log) { first, _ in first }.merging(servers) { first, _ in first }.merging(access) {
-        first, _ in first
+    private static let texts = Dictionary([cluster, log, servers, controls, access].joined().map { ($0.key, $0.value) }) { first, _ in first
     }
 
     private static let cluster = [
@@ -67,6 +66,53 @@ enum OpenAPIDescriptions {
         "FailoverRequest.force": "Replace a primary that still answers at once, without waiting for its last transactions.",
         "FailoverRequest.epoch": "The epoch of the primary to replace. If there is another one already, nothing is changed.",
         "earlier_gtid_set": "The transactions in the earlier files of the server's binary log.",
+    ]
+
+    private static let controls = [
+        "next": "The server that would become the next primary. Null if none would.",
+        "paused": "Why the primary would not be replaced now, although automatic failover is on. Otherwise null.",
+        "settings": "When a primary is replaced automatically.",
+        "maintenance": "What Kingbus leaves alone for a time: first the whole cluster, then single servers.",
+        "zone": "Where the server runs. Servers in the primary's zone are preferred. Null if it has none.",
+        "ServerAddition.zone": "Where the server runs. Without it, the zone stays; an empty text removes it.",
+        "candidate": "Whether the server could replace the primary now.",
+        "choice": "Why the server would be the next primary, or why not. Null for the primary.",
+        "detect_after": "A primary is replaced after it has not answered for this many seconds: 3 to 3600.",
+        "stuck_after": "A primary that answers is replaced after it could not commit for this many seconds: 5 to 3600. Null for never.",
+        "max_per_hour": "After this many automatic changes within an hour, a person has to decide: 1 to 60.",
+        "enable_events": "Whether a new primary runs the scheduled events that were enabled at the old one.",
+        "server": "The server's name. Null for the whole cluster.",
+        "Maintenance.since": "When it was asked for: RFC 3339, UTC.",
+        "until": "When it ends: RFC 3339, UTC.",
+        "seconds_left": "The time until then, by the clock of the node that answers.",
+        "duration": "It ends after this time: seconds, or a text like 2h. At most 7 days.",
+        "Maintenance.reason": "What the maintenance is for.",
+        "MaintenanceRequest.reason": "What the maintenance is for: at most 200 bytes.",
+        "by": "The person and address that asked for it. Null if the cluster has acted by itself.",
+        "FailoverRequest.dry_run": "Whether nothing is changed, and the answer has a plan.",
+        "plan": "Only after a dry run: what the request would do.",
+        "refusal": "Why the primary would stay. Otherwise null.",
+        "FailoverPlan.servers": "All servers but the primary, ordered by name.",
+        "writes": "The 20 oldest writes at the primary that have lasted a second or more. They would delay the change, or fail in it.",
+        "FailoverPlan.warning": "Why the writes are not known. Otherwise null.",
+        "ServerChoice.name": "The server's name.",
+        "ServerChoice.reason": "Why it would become the primary, or why not.",
+        "LongWrite.id": "The session's number at the primary.",
+        "LongWrite.user": "The session's user.",
+        "LongWrite.seconds": "The age of its transaction or statement.",
+        "LongWrite.rows": "The rows that its transaction has changed.",
+        "LongWrite.statement": "The first word of its statement. Null if none runs.",
+        "History.events": "The last 200 events at most, the oldest first.",
+        "HistoryEvent.number": "Counts the events from 1.",
+        "HistoryEvent.time": "When it happened, by the leader's clock: RFC 3339, UTC.",
+        "HistoryEvent.kind": "For programs. Later releases may add kinds.",
+        "HistoryEvent.message": "What happened.",
+        "HistoryEvent.subject": "The server or member that it is about. Otherwise null.",
+        "HistoryEvent.from": "In a change of the primary: the old one. Otherwise null.",
+        "HistoryEvent.to": "In a change of the primary: the new one, if it is known. Otherwise null.",
+        "HistoryEvent.cause": "In a change of the primary: why it is replaced. Otherwise null.",
+        "HistoryEvent.seconds": "In a change of the primary: the time since its first step. Otherwise null.",
+        "HistoryEvent.hook_failure": "Why the hook for this event has failed. Otherwise null.",
     ]
 
     private static let log = [

@@ -63,14 +63,18 @@ private final class ObjectNotes: Decoder {
     let codingPath: [any CodingKey] = []
     let userInfo: [CodingUserInfoKey: Any] = [:]
 
+    /// Keys of answers that the node sends only for some requests.
+    private static let occasional: Set = ["Failover.plan"]
+
     init(schemas: OpenAPISchemas) { self.schemas = schemas }
 
-    /// The node sends every key of an answer. In a request optional keys may be left out or null, and unknown ones are refused.
+    /// The node sends all other keys of an answer. In a request optional keys may be left out or null, and unknown ones are refused.
     ///
     /// - Parameter name: the object's name, for ``OpenAPIDescriptions``.
     func schema(of name: String, isRequest: Bool) -> JSONValue {
         for key in properties.keys { properties[key]?.describe(OpenAPIDescriptions.text(of: key, in: name)) }
-        let required = JSONValue.list(properties.keys.filter { !isRequest || !optional.contains($0) }.sorted().map(JSONValue.string))
+        let keys = properties.keys.filter { isRequest ? !optional.contains($0) : !Self.occasional.contains("\(name).\($0)") }
+        let required = JSONValue.list(keys.sorted().map(JSONValue.string))
         guard isRequest else { return ["type": "object", "properties": .object(properties), "required": required] }
         let nullable = properties.map { ($0, optional.contains($0) ? $1.orNull : $1) }
         return [

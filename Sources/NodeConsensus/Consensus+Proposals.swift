@@ -89,6 +89,7 @@ extension Consensus {
         let level = support.highest(for: members)
         guard level > settings.featureLevel else { return }
         settings.featureLevel = level
+        settings.recordMembers(members, at: clock(), by: "")
         append(settings) { [logger] outcome in
             guard case .committed = outcome else { return }
             logger.notice(
@@ -262,6 +263,7 @@ extension Consensus {
             }
             completion(outcome)
         }
+        recordMembers()
         pump()
     }
 

@@ -144,7 +144,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     }
 
     /// Nil if the password cannot be decrypted. The status of the secret reports that.
-    private func target(_ server: RegisteredServer) -> ServerTarget? {
+    func target(_ server: RegisteredServer) -> ServerTarget? {
         guard let url = try? MySQLURL(parsing: server.url) else { return nil }
         var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools, serverUUID: server.serverUUID)
         guard !server.sealedPassword.isEmpty else { return target }
@@ -201,7 +201,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         guard FailoverDecision(latest).next == action else { return true }
         switch action {
         case .wait: return false
-        case .change(let change): return record(change, epoch: epoch, term: term)
+        case .change(let change): return record(change, FailoverDecision(latest).event(for: change), epoch: epoch, term: term)
         case .perform(let task, let name):
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
@@ -233,6 +233,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         if let primary = settings.primary.flatMap({ settings[$0.server] }) {
             let cluster = cluster?()
             view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
+            view.primaryQuietSeconds = cluster?.quietSeconds(of: primary.name) ?? 0
             view.doubt = cluster?.doubt(about: primary.name, log: state.executed)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
         }
@@ -257,13 +258,17 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     // MARK: - Steps in the log
 
+    /// - Parameter event: for the history, in addition to those that the settings show.
     /// - Returns: whether the step is committed.
-    private func record(_ change: FailoverDecision.Change, epoch: UInt64, term: UInt64) -> Bool {
+    private func record(_ change: FailoverDecision.Change, _ event: HistoryEvent?, epoch: UInt64, term: UInt64) -> Bool {
         let now = UnixTime.now.seconds
         let outcome: Consensus.Outcome? = wait { [self] answer in
             consensus.loop.execute { [self] in
                 do {
-                    try propose(term: term, completion: answer) { change.apply(to: &$0, epoch: epoch, at: now) }
+                    try propose(term: term, completion: answer) { settings in
+                        if let event { settings.note(event) }
+                        return change.apply(to: &settings, epoch: epoch, at: now)
+                    }
                 } catch {
                     logger.error("a step of the failover cannot be stored: \(error)")
                     answer(.rejected)
@@ -330,6 +335,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let metadata: Logger.Metadata = ["epoch": "\(committed.snapshot.state.settings.failover.primary?.epoch ?? epoch)"]
         switch change {
         case .keep: logger.notice("the change of the primary is given up; the present one stays", metadata: metadata)
+        case .endMaintenance: logger.notice("the time of a maintenance is over", metadata: metadata)
+        case .resumeMaintenance: logger.notice("the change of the primary is complete, and the maintenance goes on", metadata: metadata)
         case .trust: logger.notice("the primary has the transactions again that it had lost", metadata: metadata)
         case .close(let cause, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
@@ -421,6 +428,7 @@ extension FailoverDecision.Change {
     fileprivate var step: String {
         switch self {
         case .keep, .open: "\(PrimaryStep.Step.open)"
+        case .endMaintenance, .resumeMaintenance: "maintenance"
         case .trust: "trusted"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"

@@ -5,6 +5,9 @@ package protocol PrimaryWitnesses: Sendable {
     /// Whether a majority of the voters gets no sign of life from a server, and no voter that can be reached gets one.
     func isSilent(_ server: String) -> Bool
 
+    /// The time since a server's last sign of life to any voter, in seconds.
+    func quietSeconds(of server: String) -> Double
+
     /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
     ///
     /// - Parameter log: every committed transaction.

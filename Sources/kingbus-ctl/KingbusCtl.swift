@@ -35,7 +35,7 @@ struct KingbusCtl: AsyncParsableCommand {
             StatusCommand.self, TopCommand.self, WaitCommand.self, MembersCommand.self, LeaderCommand.self, UpstreamCommand.self,
             VerifyCommand.self, SegmentsCommand.self, PurgeCommand.self, RetentionCommand.self, ConsumersCommand.self, UsersCommand.self,
             ReplicasCommand.self, AttachCommand.self, DoctorCommand.self,
-            ServersCommand.self, FailoverCommand.self, PrimaryCommand.self,
+            ServersCommand.self, FailoverCommand.self, PrimaryCommand.self, MaintenanceCommand.self, HistoryCommand.self,
             BackupCommand.self, RecoverCommand.self,
         ]
     )

@@ -42,6 +42,8 @@ public struct FailoverRequest: RequestParameters {
     public var force: Bool?
     /// The epoch of the primary to replace; nil for any.
     public var epoch: WholeNumber?
+    /// Whether nothing is changed, and the answer says what would happen.
+    package var dryRun: Bool?
 
     public init(to: String? = nil, force: Bool? = nil, epoch: UInt64? = nil) {
         self.to = to
@@ -49,15 +51,73 @@ public struct FailoverRequest: RequestParameters {
         self.epoch = epoch.map(WholeNumber.init)
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case to, force, epoch }
+    public enum CodingKeys: String, CodingKey, CaseIterable {
+        case to, force, epoch
+        case dryRun = "dry_run"
+    }
 }
 
 /// The answer to `POST /v1/failover`. The change has begun, and can still be given up.
 public struct FailoverAnswer: Codable, Hashable, Sendable {
     /// The epoch of the primary that is being replaced. `GET /v1/primary?after=EPOCH` waits for the next one.
     public var epoch: UInt64
+    /// Only after a dry run.
+    package var plan: FailoverPlan?
 
     public init(epoch: UInt64) { self.epoch = epoch }
+}
+
+/// What a request for another primary would do now.
+package struct FailoverPlan: Codable, Hashable, Sendable {
+    /// The server that would become the primary; nil if the request would be refused.
+    @Nullable package var next: String?
+    /// Why it would be refused.
+    @Nullable package var refusal: String?
+    /// All servers but the primary, ordered by name.
+    package var servers: [ServerChoice]
+    /// Writes at the primary that have lasted a second or more, the oldest first. They delay a planned change, or fail in it.
+    package var writes: [LongWrite]
+    /// Why ``writes`` may be incomplete.
+    @Nullable package var warning: String?
+
+    package init(next: String?, refusal: String?, servers: [ServerChoice], writes: [LongWrite] = [], warning: String? = nil) {
+        self.next = next
+        self.refusal = refusal
+        self.servers = servers
+        self.writes = writes
+        self.warning = warning
+    }
+}
+
+/// Why a server would become the primary, or why not.
+package struct ServerChoice: Codable, Hashable, Sendable {
+    package var name: String
+    package var reason: String
+
+    package init(name: String, reason: String) {
+        self.name = name
+        self.reason = reason
+    }
+}
+
+/// A session of the primary with a statement, a transaction or a lock for writing.
+package struct LongWrite: Codable, Hashable, Sendable {
+    /// The session's number, as for `KILL`.
+    package var id: UInt64
+    package var user: String
+    package var seconds: UInt64
+    /// The rows that its transaction has changed.
+    package var rows: UInt64
+    /// The first word of the statement that runs; nil if none does. The rest may contain data.
+    @Nullable package var statement: String?
+
+    package init(id: UInt64, user: String, seconds: UInt64, rows: UInt64, statement: String?) {
+        self.id = id
+        self.user = user
+        self.seconds = seconds
+        self.rows = rows
+        self.statement = statement
+    }
 }
 
 /// The body of `PUT /v1/failover`.

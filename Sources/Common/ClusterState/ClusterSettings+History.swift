@@ -108,7 +108,9 @@ extension FailoverSettings {
         for ended in old.maintenance where !maintenance.contains(where: { $0.server == ended.server }) {
             events.append(HistoryEvent(.maintenance, "the maintenance of \(ended.subject) has ended", subject: ended.server))
         }
-        for new in maintenance where !old.maintenance.contains(new) {
+        for new in maintenance {
+            let last = old.maintenance.first { $0.server == new.server }
+            guard last?.until != new.until || last?.reason != new.reason else { continue }
             let time = QuantityText.text(seconds: new.until > new.since ? new.until - new.since : 0)
             events.append(HistoryEvent(.maintenance, "\(new.subject) is in maintenance for \(time): \(new.reason)", subject: new.server))
         }

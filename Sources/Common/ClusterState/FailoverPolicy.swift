@@ -11,8 +11,8 @@ package struct FailoverPolicy: Hashable, Sendable {
 
     package init() {}
 
-    /// Servers are asked once a second. With less than two seconds, one late answer would be enough for a failover.
-    package static let detectRange: ClosedRange<UInt64> = 2...3600
+    /// Servers are asked once a second, and have a second to answer. With less than three, one late answer would be enough for a failover.
+    package static let detectRange: ClosedRange<UInt64> = 3...3600
     package static let stuckRange: ClosedRange<UInt64> = 5...3600
     package static let maxPerHourRange: ClosedRange<UInt64> = 1...60
 }
@@ -28,16 +28,20 @@ package struct Maintenance: Hashable, Sendable {
     package var reason: String
     /// The person or address that asked for it; empty if that is not known.
     package var author: String
+    /// For the whole cluster: the epoch of the last change of the primary that is complete. Kingbus finishes a later one in spite of the
+    /// maintenance. Without this, a new primary that is yet to be opened would look like one that has restarted.
+    package var epoch: UInt64
 
     package static let maxSeconds: UInt64 = 7 * 86400
     package static let maxReasonBytes = 200
 
-    package init(server: String, since: UInt64, until: UInt64, reason: String, author: String = "") {
+    package init(server: String, since: UInt64, until: UInt64, reason: String, author: String = "", epoch: UInt64 = 0) {
         self.server = server
         self.since = since
         self.until = until
         self.reason = reason
         self.author = author
+        self.epoch = epoch
     }
 }
 
@@ -127,7 +131,9 @@ extension FailoverPolicy {
 }
 
 extension Maintenance {
-    private enum Tag { static let server: UInt16 = 1, since: UInt16 = 2, until: UInt16 = 3, reason: UInt16 = 4, author: UInt16 = 5 }
+    private enum Tag {
+        static let server: UInt16 = 1, since: UInt16 = 2, until: UInt16 = 3, reason: UInt16 = 4, author: UInt16 = 5, epoch: UInt16 = 6
+    }
 
     func encoded() -> [UInt8] {
         var writer = TaggedFieldWriter()
@@ -136,6 +142,7 @@ extension Maintenance {
         writer.field(Tag.until, until)
         writer.field(Tag.reason, reason)
         writer.field(Tag.author, author)
+        writer.field(Tag.epoch, epoch)
         return writer.bytes
     }
 
@@ -149,6 +156,7 @@ extension Maintenance {
             case Tag.until: until = try fields.integer(value)
             case Tag.reason: reason = value.string
             case Tag.author: author = value.string
+            case Tag.epoch: epoch = try fields.integer(value)
             default: throw fields.unknownField()
             }
         }

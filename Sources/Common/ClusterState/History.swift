@@ -66,6 +66,8 @@ package struct HistoryEvent: Hashable, Sendable {
         package static let leaving = Kind(rawValue: "leaving")
         /// A planned change was given up or cancelled.
         package static let failed = Kind(rawValue: "failed")
+        /// Why the hook has cancelled a planned change. It follows ``failed``.
+        package static let cancelled = Kind(rawValue: "cancelled")
         package static let closed = Kind(rawValue: "closed")
         package static let chosen = Kind(rawValue: "chosen")
         package static let promoted = Kind(rawValue: "promoted")
@@ -86,7 +88,7 @@ package struct HistoryEvent: Hashable, Sendable {
 
         package static let allCases = [
             leaving, failed, closed, chosen, promoted, undone, held, rejoined, covered, events, maintenance, server, settings, member,
-            upstream,
+            upstream, cancelled,
         ]
 
         /// Whether the leader runs the hook after such an event, with the kind's name as its argument.

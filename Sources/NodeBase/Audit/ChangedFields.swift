@@ -63,8 +63,12 @@ extension ClusterSettings {
             fields["primary"] = .text("\(primary.server) \(primary.step)")
             fields["failover_automatic"] = .text("\(failover.isAutomatic)")
         }
+        if failover.policy != FailoverPolicy() { fields["failover_settings"] = .text(failover.policy.summary) }
+        for maintenance in failover.maintenance {
+            fields["maintenance of \(maintenance.subject)"] = .text("until \(UnixTime.text(maintenance.until)): \(maintenance.reason)")
+        }
         for server in failover.servers {
-            fields["server \(server.name)"] = .text("\(server.url) priority \(server.priority)")
+            fields["server \(server.name)"] = .text(server.summary)
             fields["server \(server.name) password"] = .secret(server.sealedPassword)
         }
         return fields

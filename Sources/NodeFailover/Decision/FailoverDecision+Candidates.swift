@@ -10,27 +10,7 @@ extension FailoverDecision {
 
     /// Servers that can become the primary, the best one first.
     package func candidates(besides excluded: Set<String>) -> [String] {
-        let oldest = facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
-        return view.settings.servers
-            .filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil }
-            .map { server in
-                let facts = facts[server.name] ?? ObservedServer()
-                // The most important one first.
-                let drawbacks = [
-                    server.name != view.settings.primary?.target,
-                    !facts.executed.isSubset(of: view.log),
-                    // Writers would wait for it.
-                    facts.isLocked || !isNear(server.name),
-                    // A server of an older release series may not be able to replicate from it.
-                    facts.releaseSeries > oldest,
-                    // The other one would skip its transactions.
-                    twin(of: server.name) != nil,
-                ]
-                let rank = drawbacks.reduce(0) { 2 * $0 + ($1 ? 1 : 0) }
-                return (rank, .max - server.priority, view.required.subtracting(facts.executed).count, server.name)
-            }
-            .sorted(by: <)
-            .map(\.3)
+        ordered(view.settings.servers.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
     }
 
     /// Whether a server has everything, or can be expected to have it within seconds.
@@ -65,6 +45,7 @@ extension FailoverDecision {
     /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
     func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         guard server.priority > 0 else { return "its priority is 0" }
+        guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
         guard let facts = facts[server.name] else {
             return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }
@@ -107,9 +88,4 @@ extension FailoverDecision {
     func lostTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
     }
-}
-
-extension ObservedServer {
-    /// The version without its last number. Within a series, servers can replicate from each other.
-    fileprivate var releaseSeries: ServerVersion { ServerVersion(release.major, release.minor, 0) }
 }

@@ -12,7 +12,7 @@ extension FailoverDecision {
     func tendOthers() -> Action? {
         let present = view.settings.primary.flatMap { $0.step == .closed ? nil : $0.server }
         for server in view.settings.servers where server.name != present && view.running[server.name] == nil {
-            guard let facts = facts[server.name] else { continue }
+            guard let facts = facts[server.name], mayTend(server.name) else { continue }
             // While there is no primary, hold nothing: this server may have to become the primary again.
             if let reason = view.evidence[server.name]?.reasonToHold, view.settings.openPrimary != nil {
                 return hold(server, facts, reason)
@@ -51,7 +51,7 @@ extension FailoverDecision {
 
     // MARK: - Replicas
 
-    private func keep(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+    func keep(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         if let gap = view.progress[server.name]?.gap, !gap.isEmpty {
             let copy = Cure(needsCopy: true).hint(at: server.name)
             return hold(server, facts, "it has skipped transactions, and applied later ones: \(gap.brief). \(copy)")

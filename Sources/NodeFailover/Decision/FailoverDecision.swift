@@ -30,6 +30,8 @@ package struct FailoverDecision {
         package var serverIDs: [String: UInt32] = [:]
         /// Whether a majority of the voters gets no answer from the primary, and no voter that can be reached gets one.
         package var isPrimarySilent = false
+        /// The time since the primary's last sign of life to any voter, in seconds.
+        var primaryQuietSeconds = Double.infinity
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
         package var doubt: String?
@@ -76,6 +78,10 @@ package struct FailoverDecision {
     /// A step for the log.
     package enum Change: Hashable, Sendable {
         case keep
+        /// Remove each maintenance whose time is over.
+        case endMaintenance
+        /// A change of the primary during maintenance of the cluster is complete.
+        case resumeMaintenance
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
         /// - Parameter doubt: ``View/doubt``, which is stored with the primary.
@@ -90,6 +96,14 @@ package struct FailoverDecision {
             guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
             switch self {
             case .keep: return settings.keepPrimary(at: now)
+            case .endMaintenance:
+                settings.failover.endMaintenance { $0.until <= now }
+                return true
+            case .resumeMaintenance:
+                guard var maintenance = settings.failover.maintenance(of: "", at: now) else { return false }
+                maintenance.epoch = epoch
+                settings.failover.begin(maintenance)
+                return true
             case .trust(let serverUUID):
                 guard settings.upstream.barsForLoss(serverUUID) else { return false }
                 settings.upstream.blocks.removeAll { $0.serverUUID == serverUUID }
@@ -126,10 +140,11 @@ package struct FailoverDecision {
 
     package init(_ view: View) {
         self.view = view
-        facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil }
+        facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil && !view.isLeftAlone(name) }
     }
 
-    var next: Action {
+    /// What ``next`` would be without maintenance of the cluster.
+    var wanted: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
         switch primary.step {
         case .open: return keepOpen(primary) ?? tendOthers() ?? runningTask ?? .wait(for: "")
@@ -150,7 +165,7 @@ package struct FailoverDecision {
     /// - Returns: nil if there is nothing to do.
     private func keepOpen(_ primary: PrimaryStep) -> Action? {
         let name = primary.server
-        guard let facts = facts[name] else { return view.isPrimarySilent ? replace(because: .silence) : nil }
+        guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
         guard !view.resting.contains(name), view.running[name] == nil else { return nil }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
@@ -195,8 +210,9 @@ package struct FailoverDecision {
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
     package var reasonNotToReplace: String? {
         if !view.settings.isAutomatic { return "automatic failover is off" }
+        if let reasonOfMaintenance { return reasonOfMaintenance }
         guard view.settings.mayChangeAutomatically(at: view.now) else {
-            return "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so a person has to decide"
+            return "\(view.settings.policy.limitReached), so a person has to decide"
         }
         if let other = writableServers(besides: primaryName).first(where: isPromotedByHand) {
             return "\(other) accepts writes, so a person has to decide"
@@ -316,6 +332,21 @@ package struct FailoverDecision {
         if !facts.isReadOnly, name != primary.target || !isPromotedByHand(name) { return .perform(.makeReadOnly, on: name) }
         if facts.isReplicating { return .perform(.endReplication, on: name) }
         return .change(.open(name))
+    }
+}
+
+extension FailoverDecision.View {
+    /// Whether the primary has been silent for as long as the settings demand. A silent one has been so for the shortest time that they allow.
+    package var isPrimaryOverdue: Bool {
+        let seconds = settings.policy.detectSeconds
+        return isPrimarySilent && (seconds == FailoverPolicy.detectRange.lowerBound || primaryQuietSeconds >= Double(seconds))
+    }
+}
+
+extension FailoverPolicy {
+    /// Why automatic failover pauses, as a clause.
+    package var limitReached: String {
+        maxPerHour == 1 ? "a primary was replaced within the last hour" : "primaries were replaced \(maxPerHour) times within an hour"
     }
 }
 

@@ -10,8 +10,11 @@ package struct HealthCheck: Sendable {
     var log: GTIDSet
     /// The server's last answer; nil if it does not answer this node.
     var answer: ServerMonitor.Answer?
+    /// Seconds since 1970.
+    var now: UInt64
 
-    package init(settings: FailoverSettings, log: GTIDSet, answer: ServerMonitor.Answer? = nil) {
+    package init(settings: FailoverSettings, log: GTIDSet, answer: ServerMonitor.Answer? = nil, now: UInt64 = 0) {
+        self.now = now
         self.settings = settings
         self.log = log
         self.answer = answer
@@ -29,6 +32,7 @@ package struct HealthCheck: Sendable {
     package func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
+        guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
         // Its tables may have rows that no other server has. A replica with a filter is held, too, and its clients may rely on it.
         guard server.standing == .member || server.standing == .held && answer?.facts.filters.isEmpty == false else {
             return server.standing == .held ? "it waits for a person" : "it was the primary, and does not replicate again yet"

@@ -16,6 +16,9 @@ enum CtlOutcome: Int32 {
     case different = 1
     /// The cluster works, but something needs attention.
     case degraded = 2
+
+    /// A dry run has shown that the request would be refused.
+    static let refused = CtlOutcome.different
 }
 
 extension CtlCommand {

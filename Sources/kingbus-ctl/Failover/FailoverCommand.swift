@@ -10,9 +10,11 @@ struct FailoverCommand: AsyncParsableCommand {
             EXAMPLES
               kingbus-ctl failover
               kingbus-ctl failover --to db2
+              kingbus-ctl failover --dry-run
               kingbus-ctl failover auto on
+              kingbus-ctl failover settings --detect-after 10s
             """,
-        subcommands: [Now.self, Auto.self],
+        subcommands: [Now.self, Auto.self, FailoverSettingsCommand.self],
         defaultSubcommand: Now.self
     )
 
@@ -32,7 +34,7 @@ struct FailoverCommand: AsyncParsableCommand {
                   kingbus-ctl failover --to db2
 
                 EXIT CODES
-                  0 the new primary accepts writes, 1 refused or given up, 69 no node answers, 75 timed out, 77 not permitted
+                  0 the new primary accepts writes, 1 refused or given up (with --dry-run: would be refused), 69 no node answers, 75 timed out, 77 not permitted
                 """
         )
 
@@ -53,12 +55,16 @@ struct FailoverCommand: AsyncParsableCommand {
         @Flag(help: "Leave the primary at once, without making it read-only first.")
         var force = false
 
+        @Flag(help: "Change nothing. Show which server would be chosen, why the others would not, and the writes that would delay it.")
+        var dryRun = false
+
         @Option(
             help: ArgumentHelp("The longest time to wait, as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
             transform: WaitTime.init(typed:))
         var timeout: WaitTime?
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            if dryRun { return try await showPlan(client) }
             let begin = ContinuousClock.now
             let deadline = begin + (timeout?.duration ?? .seconds(60))
             let known = try await client.get("/v1/primary").decoded(PrimaryAnswer.self)
@@ -79,6 +85,16 @@ struct FailoverCommand: AsyncParsableCommand {
                 Terminal.write(Array(text.utf8))
             }
             return .success
+        }
+
+        private func showPlan(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            var request = FailoverRequest(to: to, force: force ? true : nil)
+            request.dryRun = true
+            guard let plan = try await client.post("/v1/failover", request).decoded(FailoverAnswer.self).plan else {
+                throw ClusterError(.failure, "the answer has no plan")
+            }
+            try print(result: plan) { plan.text }
+            return plan.next == nil ? .refused : .success
         }
 
         /// - Parameters:
@@ -144,7 +160,7 @@ struct FailoverCommand: AsyncParsableCommand {
             abstract: "Decides whether a primary that no longer answers is replaced by itself.",
             discussion: """
                 A primary is replaced when a majority of the nodes has had no answer from it for 3 seconds, and no other running node gets an answer. After three \
-                changes within an hour, a person has to decide.
+                changes within an hour, a person has to decide. kingbus-ctl failover settings changes both numbers.
 
                 EXAMPLES
                   kingbus-ctl failover auto on

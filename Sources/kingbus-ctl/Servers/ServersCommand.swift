@@ -38,7 +38,7 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct Add: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Registers a server, or changes the address, password or priority of one.",
+            abstract: "Registers a server, or changes the address, password, priority or zone of one.",
             discussion: """
                 The leader asks the server whether it could become the primary, and refuses it if not. It also runs SET PERSIST_ONLY \
                 super_read_only = ON there: after each restart, the server accepts no writes until Kingbus allows them. If the server is a \
@@ -66,6 +66,12 @@ struct ServersCommand: AsyncParsableCommand {
                 valueName: "number"))
         var priority: UInt64?
 
+        @Option(
+            help: ArgumentHelp(
+                "Where the server runs, such as a data centre. Servers in the primary's zone come before others, whatever their priority. An empty text removes it.",
+                valueName: "name"))
+        var zone: String?
+
         @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
         var passwordFile: String?
 
@@ -75,8 +81,9 @@ struct ServersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             let server = try UpstreamURLs(parsing: [url])
-            let addition = ServerAddition(
+            var addition = ServerAddition(
                 name: name, url: server.urls[0], password: try server.password(file: passwordFile, connection.logLevel), priority: priority)
+            addition.zone = zone
             let answer = try await client.post("/v1/servers", addition)
             try print(answer) { () throws(ClusterError) in
                 let problems = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.problems ?? []
@@ -158,15 +165,19 @@ extension ServersAnswer {
         guard !servers.isEmpty else {
             return "no MySQL server is registered\nregister the primary first: kingbus-ctl servers add NAME URL\n"
         }
-        var table = Table(["SERVER", "ADDRESS", "ROLE", "PRIORITY", "VERSION", "LAG", "REACHED BY"])
+        let hasZones = servers.contains { $0.zone != nil }
+        var table = Table(["SERVER", "ADDRESS", "ROLE", "PRIORITY", "VERSION", "LAG", "REACHED BY"] + (hasZones ? ["ZONE"] : []))
         for server in servers {
-            table.add([
-                server.name, server.address, "\(server.shownRole)", "\(server.priority)", server.version ?? Wording.absent,
-                server.lagSeconds.map { "\($0) s" } ?? Wording.absent,
-                server.reachedBy.isEmpty ? Wording.absent : server.reachedBy.joined(separator: ","),
-            ])
+            table.add(
+                [
+                    server.name, server.address, "\(server.shownRole)", "\(server.priority)", server.version ?? Wording.absent,
+                    server.lagSeconds.map { "\($0) s" } ?? Wording.absent,
+                    server.reachedBy.isEmpty ? Wording.absent : server.reachedBy.joined(separator: ","),
+                ] + (hasZones ? [server.zone ?? Wording.absent] : []))
         }
-        var lines = ["", "automatic failover is \(automatic ? "on" : "off")"]
+        var lines = ["", "automatic failover is \(automatic ? "on" : "off")" + (paused.map { ", but paused: \($0)" } ?? "")]
+        if let server = servers.first(where: { $0.name == next }) { lines.append("\(server.name) would be next: \(server.choice ?? "")") }
+        lines += (maintenance ?? []).map(\.line)
         if let waitsFor { lines.append("waiting for \(waitsFor)") }
         for server in servers { lines += server.problems.map { "\(server.name): \($0)" } }
         return table.text + lines.map { $0 + "\n" }.joined()

@@ -120,6 +120,13 @@ struct ClusterView: PrimaryWitnesses, Sendable {
             && reports.allSatisfy { $0?.failover?.silent.contains(server) == true }
     }
 
+    /// The time since a server's last sign of life to any voter, in seconds. The old report of a voter that cannot be reached counts, too.
+    func quietSeconds(of server: String) -> Double {
+        membership.members.filter { $0.role != .learner }.compactMap { member in
+            report(of: member)?.failover?.quietSeconds?[server].map { $0 + (silentSeconds(member) ?? 0) }
+        }.min() ?? 0
+    }
+
     /// What the members have last seen at the primary, the newest answer first.
     private func sightings(of primary: String) -> [FailoverReport.Primary] {
         membership.members.compactMap { member in

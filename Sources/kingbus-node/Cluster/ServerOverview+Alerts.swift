@@ -22,6 +22,7 @@ extension ServerOverview {
     }
 
     func alerts(about server: RegisteredServer) -> [AlertAnswer] {
+        guard view.maintenance(of: server.name) == nil else { return [] }
         var alerts = [held(server), login(server)]
         guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
@@ -54,10 +55,12 @@ extension ServerOverview {
         let reason =
             decision.reasonNotToReplace
             ?? (decision.candidates(besides: [server.name]).isEmpty ? "no other server can become the primary" : nil)
+        let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
         return AlertAnswer(
             code: .primaryGone,
             message: "\(server.name) does not answer, and is "
-                + (reason.map { "not replaced as the primary: \($0)" } ?? "being replaced as the primary"),
+                + (reason.map { "not replaced as the primary: \($0)" }
+                    ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
             hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover.")
     }
 
@@ -110,13 +113,14 @@ extension ServerOverview {
 
     /// Why the primary would not be replaced within seconds, although a person expects that.
     private var missingSuccessor: AlertAnswer? {
-        guard let primary = settings.openPrimary, !view.isPrimarySilent else { return nil }
-        if settings.isAutomatic, !settings.mayChangeAutomatically(at: view.now), let first = settings.automaticChanges.first {
-            let minutes = (first + FailoverSettings.automaticPeriod - view.now + 59) / 60
+        guard let primary = settings.openPrimary, !view.isPrimarySilent, !isFailoverInMaintenance else { return nil }
+        if settings.isAutomatic, !settings.mayChangeAutomatically(at: view.now),
+            let first = settings.automaticChanges.suffix(Int(settings.policy.maxPerHour)).min()
+        {
+            let minutes = (max(first + FailoverSettings.automaticPeriod, view.now) - view.now + 59) / 60
             return AlertAnswer(
                 code: .failoverPaused,
-                message:
-                    "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so the next one is not replaced automatically",
+                message: "\(settings.policy.limitReached), so the next one is not replaced automatically",
                 hint: "This ends in \(minutes) min. If the primary fails before, replace it with kingbus-ctl failover.")
         }
         let others = settings.servers.filter { $0.name != primary.name }

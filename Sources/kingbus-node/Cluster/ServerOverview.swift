@@ -21,9 +21,22 @@ struct ServerOverview: Sendable {
 
     var answer: ServersAnswer {
         let waitsFor = cluster.failover.waitsFor
-        return ServersAnswer(
-            servers: settings.servers.map(status), primary: PrimaryAnswer(settings), automatic: settings.isAutomatic,
-            waitsFor: waitsFor.isEmpty ? nil : waitsFor)
+        let successors = successors
+        let servers = settings.servers.map { server in
+            var status = status(server)
+            status.zone = server.zone.isEmpty ? nil : server.zone
+            status.isCandidate = successors.contains(server.name)
+            status.choice = isPrimary(server) ? nil : choice(of: server, next: successors.first)
+            return status
+        }
+        var answer = ServersAnswer(
+            servers: servers, primary: PrimaryAnswer(settings), automatic: settings.isAutomatic, waitsFor: waitsFor.isEmpty ? nil : waitsFor
+        )
+        answer.next = successors.first
+        answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
+        answer.settings = FailoverSettingsAnswer(settings.policy)
+        answer.maintenance = settings.maintenanceStatuses(at: view.now)
+        return answer
     }
 
     private func status(_ server: RegisteredServer) -> ServerStatus {
@@ -81,6 +94,7 @@ struct ServerOverview: Sendable {
                 hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
         }
         if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.facts[primary.server] == nil,
+            view.maintenance(of: primary.server) == nil || view.facts[primary.server] == nil,
             loginFailures[primary.server] != nil || view.facts[primary.server] != nil
         {
             throw AdminError(
@@ -109,7 +123,7 @@ struct ServerOverview: Sendable {
                 : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The change goes on as before.")
     }
 
-    private func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
+    func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
         if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
         // If the primary is lost, its clients wait anyway.
         guard !isForced, let primary = settings.primary, view.facts[primary.server] != nil else { return nil }

@@ -308,6 +308,7 @@ final class Node: AdminBackend, Sendable {
         consensus.loop.execute { [self] in
             leadership.updateMayVote()
             consensus.raiseFeatureLevel(observer.reports.levelSupport(term: consensus.term, leader: consensus.id))
+            consensus.recordMembers()
         }
         membership.checkMembership()
         membership.disconnectReplicasIfCutOff()

@@ -45,7 +45,7 @@ final class Seeder: Sendable {
             else { return }
             guard !isSeeded.withLock({ $0 }) else { return }
             // If the change is lost, the node tries again the next time it becomes the leader.
-            try consensus.changeSettings({ [wanted] in $0 = wanted }) { [self] outcome in
+            try consensus.changeSettings({ [wanted] in ($0.upstream, $0.users) = (wanted.upstream, wanted.users) }) { [self] outcome in
                 if case .committed = outcome { isSeeded.withLock { $0 = true } }
             }
         } catch {

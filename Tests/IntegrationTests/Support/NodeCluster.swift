@@ -137,7 +137,10 @@ final class NodeCluster: Sendable {
     ///
     /// - Returns: what it wrote.
     @discardableResult
-    func control(_ arguments: String...) async throws -> String {
+    func control(_ arguments: String...) async throws -> String { try await control(arguments) }
+
+    @discardableResult
+    func control(_ arguments: [String]) async throws -> String {
         let addresses = running.map(\.adminURL).joined(separator: ",")
         return try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses]).text
     }

@@ -19,18 +19,22 @@ import Testing
         let paths = try #require(try await document()["paths"] as? [String: Object])
         let operations = paths.flatMap { path, methods in methods.keys.map { "\($0) \(path)" } }
         #expect(
-            operations.sorted() == [
-                "delete /v1/consumers", "delete /v1/consumers/{name}", "delete /v1/members/{name}", "delete /v1/servers",
-                "delete /v1/servers/{name}", "delete /v1/users", "delete /v1/users/{name}", "get /", "get /healthz", "get /metrics",
-                "get /readyz",
-                "get /v1/consumers", "get /v1/entries/{index}", "get /v1/members", "get /v1/openapi.json", "get /v1/primary",
-                "get /v1/replicas", "get /v1/retention", "get /v1/segments", "get /v1/servers", "get /v1/servers/{name}/primary",
-                "get /v1/servers/{name}/replica", "get /v1/status", "get /v1/upstream", "get /v1/users", "post /v1/consumers",
-                "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote", "post /v1/purge",
-                "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
-                "post /v1/upstream/start", "post /v1/upstream/stop", "post /v1/upstream/switch", "post /v1/users", "put /v1/failover",
-                "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",
-            ])
+            operations.sorted()
+                == [
+                    "delete /v1/consumers", "delete /v1/consumers/{name}", "delete /v1/members/{name}", "delete /v1/servers",
+                    "delete /v1/servers/{name}", "delete /v1/users", "delete /v1/users/{name}", "get /", "get /healthz", "get /metrics",
+                    "get /readyz",
+                    "get /v1/consumers", "get /v1/entries/{index}", "get /v1/members", "get /v1/openapi.json", "get /v1/primary",
+                    "get /v1/replicas", "get /v1/retention", "get /v1/segments", "get /v1/servers", "get /v1/servers/{name}/primary",
+                    "get /v1/servers/{name}/replica", "get /v1/status", "get /v1/upstream", "get /v1/users", "post /v1/consumers",
+                    "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote",
+                    "post /v1/purge",
+                    "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
+                    "post /v1/upstream/start", "post /v1/upstream/stop", "post /v1/upstream/switch", "post /v1/users", "put /v1/failover",
+                    "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",
+                    "get /v1/failover/settings", "put /v1/failover/settings", "get /v1/maintenance", "put /v1/maintenance",
+                    "delete /v1/maintenance", "get /v1/history",
+                ].sorted())
         for operation in operations {
             let parts = operation.split(separator: " ").map(String.init)
             let method = try #require(HTTPRequest.Method(parts[0].uppercased()))
@@ -41,7 +45,7 @@ import Testing
 
     @Test(arguments: [
         "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention",
-        "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary",
+        "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
     ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()

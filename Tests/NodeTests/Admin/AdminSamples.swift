@@ -18,7 +18,26 @@ enum AdminSamples {
         heldBy: [PurgeHold(kind: .consumer, name: "cdc", bytes: 4096)],
         exceeded: [PurgeHold(kind: .reader, name: "n1", bytes: 1 << 40)])
 
-    static let servers = ServersAnswer(
+    static let servers = {
+        var answer = plainServers
+        (answer.next, answer.settings, answer.maintenance) = ("db2", failoverSettings, maintenance.maintenance)
+        (answer.servers[0].zone, answer.servers[0].isCandidate) = ("east", false)
+        return answer
+    }()
+
+    static let failoverSettings = FailoverSettingsAnswer(detectAfter: 3, stuckAfter: nil, maxPerHour: 3, enableEvents: false)
+
+    static let maintenance = MaintenanceListAnswer(maintenance: [
+        MaintenanceStatus(server: nil, since: "2026-01-31T10:20:30Z", until: "2026-01-31T10:21:30Z", secondsLeft: 9, reason: "r", by: "ann")
+    ])
+
+    static let history = HistoryAnswer(
+        events: (1...3).map {
+            HistoryEventAnswer(
+                number: $0, time: "2026-01-31T10:20:30Z", kind: .init(rawValue: "closed"), message: "m", cause: .loss, epoch: 2)
+        })
+
+    private static let plainServers = ServersAnswer(
         servers: [
             ServerStatus(
                 name: "db1", address: "db1:3306", serverUUID: "u1", role: .primary, standing: .member, priority: 100, version: "9.7.4",
@@ -60,7 +79,13 @@ enum AdminSamples {
         return status
     }()
 
-    static let status = StatusAnswer(
+    static let status = {
+        var answer = plainStatus
+        answer.maintenance = []
+        return answer
+    }()
+
+    private static let plainStatus = StatusAnswer(
         version: "1.0", featureLevel: 1, clusterID: "c1", node: "n1", leader: nil, term: 3, commitIndex: 42, appliedIndex: 41, serverID: 1,
         serverUUID: "u1", executedGTIDSet: "u:1-5", purgedGTIDSet: "", alerts: [AlertAnswer(code: "disk", message: "m", hint: "h")],
         members: [

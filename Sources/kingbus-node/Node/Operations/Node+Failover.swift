@@ -24,6 +24,7 @@ extension Node {
     }
 
     func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer {
+        if request.dryRun == true { return try await planFailover(request) }
         guard let primary = committed.snapshot.state.settings.failover.primary else { throw .noServers }
         // If the leader dies before it answers, the client sends the same request again.
         if let epoch = request.epoch?.value, epoch != primary.epoch {

@@ -87,11 +87,18 @@ extension Node {
         metrics.counter("kingbus_upstream_transactions_total", "Transactions received from upstreams.", status.transactions)
         metrics.counter("kingbus_upstream_events_total", "Events received from upstreams and stored.", status.events)
         metrics.counter("kingbus_upstream_bytes_total", "Bytes of those events.", status.bytes)
-        let (registered, answers) = (state.settings.failover, failover.watch.answers)
+        let (registered, answers, now) = (state.settings.failover, failover.watch.answers, UnixTime.now.seconds)
         if let primary = registered.primary {
             metrics.gauge("kingbus_primary_epoch", "Increases each time that the primary is replaced.", primary.epoch)
+            metrics.gauge("kingbus_failover_automatic", "1 if automatic failover is on.", registered.isAutomatic ? 1 : 0)
+            metrics.gauge(
+                "kingbus_maintenance", "1 while the whole cluster is in maintenance.",
+                registered.maintenance(of: "", at: now) == nil ? 0 : 1)
         }
         for server in registered.servers {
+            metrics.gauge(
+                "kingbus_server_maintenance", "1 while a registered MySQL server is in maintenance.", labels: ["server": server.name],
+                registered.maintenance(of: server.name, at: now) == nil ? 0 : 1)
             metrics.gauge(
                 "kingbus_server_up", "1 if this node gets answers from a registered MySQL server.", labels: ["server": server.name],
                 answers[server.name] == nil ? 0 : 1)

@@ -32,13 +32,13 @@ extension Node {
         // Take the answer first, so that it does not look older than it is.
         let answer = failover.watch.answers[name]
         let state = committed.snapshot.state
-        return HealthCheck(settings: state.settings.failover, log: state.executed, answer: answer)
+        return HealthCheck(settings: state.settings.failover, log: state.executed, answer: answer, now: UnixTime.now.seconds)
     }
 
     // MARK: - Changes
 
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
-        _ = await proposer.waitForLevel(.four)
+        _ = await proposer.waitForLevel(addition.zone == nil ? .four : .five)
         let state = committed.snapshot.state
         let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
         var admission = try ServerAdmission(

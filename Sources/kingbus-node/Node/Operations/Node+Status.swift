@@ -17,13 +17,15 @@ extension Node {
         let state = snapshot.state
         let role = consensus.currentRole
         let view = clusterView()
-        return StatusAnswer(
+        var answer = StatusAnswer(
             version: kingbusVersion, featureLevel: state.settings.featureLevel.rawValue, clusterID: "\(state.clusterID)",
             node: identity.name, leader: view.leader, term: role.term,
             commitIndex: max(role.commitIndex, state.index), appliedIndex: state.index, serverID: state.serverID,
             serverUUID: "\(state.serverUUID)", executedGTIDSet: "\(state.executed)", purgedGTIDSet: "\(snapshot.purged)",
             alerts: alerts(view), members: view.members,
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
+        answer.maintenance = maintenanceAnswer().maintenance
+        return answer
     }
 
     func replicasAnswer() -> ReplicasAnswer { ReplicasAnswer(replicas: clusterView().replicas) }

@@ -38,6 +38,9 @@ struct ServerAdmission: Sendable {
                 "a server's name must have 1 to \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ ."
                     + " The first one must not be a dot.")
         }
+        if let zone = addition.zone, zone.utf8.count > FailoverSettings.maxNameBytes || !zone.utf8.allSatisfy(Self.isAllowed) {
+            throw .badRequest("a zone must have at most \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ .")
+        }
         let url: MySQLURL
         do throws(CodecError) { url = try MySQLURL(ofServer: addition.url) } catch {
             throw .badRequest("the URL cannot be used: \(error.reason)")
@@ -63,6 +66,7 @@ struct ServerAdmission: Sendable {
         server = RegisteredServer(
             name: addition.name, url: url.withoutPassword, sealedPassword: sealed, serverUUID: "",
             priority: addition.priority?.value ?? known?.priority ?? RegisteredServer.defaultPriority)
+        server.zone = addition.zone ?? known?.zone ?? ""
         self.clusterUUID = clusterUUID
         self.sourceUUID = sourceUUID
     }

@@ -1,0 +1,27 @@
+import ClusterAPI
+import HTTPTypes
+
+/// What a person decides about failovers, and what has happened.
+extension AdminRoutes {
+    static func controls(_ node: any AdminBackend) -> [AdminRoute] {
+        [
+            .read("/v1/failover/settings", "When a primary is replaced automatically.", node.failoverSettingsAnswer),
+            .change(.put, "/v1/failover/settings", "Changes the settings of failover that are named.", body: node.setFailoverSettings),
+            .read("/v1/maintenance", "The servers that Kingbus leaves alone for a time.", node.maintenanceAnswer),
+            .change(
+                .put, "/v1/maintenance", "Begins the maintenance of a server or of the cluster, or gives it another end.",
+                body: node.beginMaintenance),
+            .change(.delete, "/v1/maintenance", "Ends the maintenance of a server or of the cluster.", body: node.endMaintenance),
+            AdminRoute(
+                method: .get, path: "/v1/history", summary: "The last changes of the primary, the servers, the members and the upstream.",
+                query: [.init(name: "limit", summary: "Only this many of the newest events.", type: "integer")],
+                answer: .json(HistoryAnswer.self)
+            ) { (request) async throws(AdminError) in
+                let text = request.query["limit"]
+                let limit = text.flatMap { UInt64($0) }
+                guard limit != nil || text == nil else { throw .badRequest("\"limit\" is not a whole number, or is negative") }
+                return try .json(HistoryAnswer(events: await node.historyAnswer().events.suffix(Int(clamping: limit ?? .max))))
+            },
+        ]
+    }
+}

@@ -1,0 +1,68 @@
+import Common
+import MySQLClient
+
+/// What maintenance takes away from the decision.
+///
+/// A server in maintenance is not in ``FailoverDecision/facts``, so it is neither changed nor chosen. In maintenance of the cluster, no server is
+/// changed, except to finish a change of the primary: one that a person has asked for, or one that had begun before.
+extension FailoverDecision {
+    var next: Action {
+        guard let primary = view.settings.primary, primary.step == .open else { return wanted }
+        if view.settings.maintenance.contains(where: { $0.until <= view.now }) { return .change(.endMaintenance) }
+        if let hold = holdInMaintenance { return hold }
+        guard let maintenance = view.maintenance(of: "") else { return wanted }
+        guard maintenance.epoch >= primary.epoch else { return isComplete(primary) ? .change(.resumeMaintenance) : wanted }
+        switch wanted {
+        case .perform, .change(.standing): return .wait(for: "the end of the maintenance")
+        case let other: return other
+        }
+    }
+
+    /// Whether Kingbus may bring back a server, or restore its settings.
+    func mayTend(_ name: String) -> Bool { view.maintenance(of: "") == nil || name == view.settings.primary?.former }
+
+    /// Why maintenance keeps Kingbus from replacing the primary; nil if it does not.
+    var reasonOfMaintenance: String? {
+        (view.maintenance(of: "") ?? view.settings.primary.flatMap { view.maintenance(of: $0.server) })
+            .map { "\($0.subject) is in maintenance" }
+    }
+
+    /// Whether the new primary is open, and nothing more can be done for the former one.
+    private func isComplete(_ primary: PrimaryStep) -> Bool {
+        // A server that was promoted by hand is open at once, and gets its settings later.
+        guard let new = facts[primary.server], !new.isYetToBeOpened, new.waitsForACK, new.startsClosed, view.running.isEmpty else {
+            return false
+        }
+        guard let former = view.settings[primary.former], ![.member, .held].contains(former.standing) else { return true }
+        // Its facts are also missing for a moment after each task, but its progress is not.
+        return view.progress[former.name] == nil || view.maintenance(of: former.name) != nil
+    }
+
+    /// Holding changes nothing at a server. Without it, a filter that is removed before the maintenance ends would never be noticed.
+    private var holdInMaintenance: Action? {
+        for server in view.settings.servers where server.standing == .member && server.name != view.settings.primary?.server {
+            guard view.maintenance(of: server.name) ?? view.maintenance(of: "") != nil, let facts = view.facts[server.name],
+                server.reasonToLeaveAlone(facts) == nil, let action = keep(server, facts), case .change(.standing(.held, _, _, _)) = action
+            else { continue }
+            return action
+        }
+        return nil
+    }
+}
+
+extension FailoverDecision.View {
+    /// The maintenance of one server, or that of the cluster if `server` is empty; nil if there is none now.
+    package func maintenance(of server: String) -> Maintenance? { settings.maintenance(of: server, at: now) }
+
+    /// Whether a server's own maintenance keeps Kingbus from changing it. A person can still replace such a primary, which makes it read-only.
+    func isLeftAlone(_ name: String) -> Bool {
+        maintenance(of: name) != nil && !(settings.primary?.step == .leaving && settings.primary?.server == name)
+    }
+
+    /// The value of ``Maintenance/epoch`` for a maintenance that begins now.
+    package var completeEpoch: UInt64 {
+        guard let primary = settings.primary else { return 0 }
+        let isUnderWay = settings.openPrimary == nil || facts[primary.server]?.isYetToBeOpened == true
+        return isUnderWay ? primary.epoch - 1 : primary.epoch
+    }
+}

@@ -1,0 +1,80 @@
+import Common
+import MySQLClient
+
+/// The order of the candidates, and its reasons for people.
+extension FailoverDecision {
+    /// One thing in which candidates can differ.
+    private struct Criterion {
+        /// The candidate with the lower value comes first.
+        var value: UInt64
+        /// Clauses about the one that comes first because of this, and about the other one.
+        var better: String
+        var worse: String
+
+        init(_ value: UInt64, _ better: String, _ worse: String) { (self.value, self.better, self.worse) = (value, better, worse) }
+        init(isWorse: Bool, _ better: String, _ worse: String) { self.init(isWorse ? 1 : 0, better, worse) }
+    }
+
+    /// The most important one first.
+    private func criteria(of server: RegisteredServer) -> [Criterion] {
+        let oldest = self.facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
+        let facts = self.facts[server.name] ?? ObservedServer()
+        let zone = (view.settings.openPrimary ?? view.settings.primary.flatMap { view.settings[$0.former] })?.zone ?? ""
+        return [
+            Criterion(isWorse: server.name != view.settings.primary?.target, "it was asked for", "it was not asked for"),
+            Criterion(
+                isWorse: !facts.executed.isSubset(of: view.log), "it has only transactions of the cluster",
+                "it has transactions that the cluster does not have"),
+            // Writers would wait for it.
+            Criterion(
+                isWorse: facts.isLocked || !isNear(server.name), "it can have everything within seconds",
+                facts.isLocked ? "it has a global read lock" : "it is more than \(Self.nearSeconds) s behind"),
+            // A server of an older release series may not be able to replicate from it.
+            Criterion(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
+            // The other one would skip its transactions.
+            Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has its server_id"),
+            Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in the zone \(zone)", "it is not in the zone \(zone)"),
+            Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
+            Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
+        ]
+    }
+
+    /// The names of these servers, the best one first.
+    func ordered(_ servers: [RegisteredServer]) -> [String] {
+        servers.map { (values: criteria(of: $0).map(\.value), name: $0.name) }
+            .sorted { $0.values == $1.values ? $0.name < $1.name : $0.values.lexicographicallyPrecedes($1.values) }
+            .map(\.name)
+    }
+
+    /// Why one candidate comes before another, as a clause about each of them; nil if it does not.
+    package func reasons(for first: String, before second: String) -> (better: String, worse: String)? {
+        guard let one = view.settings[first], let other = view.settings[second] else { return nil }
+        guard let (own, others) = zip(criteria(of: one), criteria(of: other)).first(where: { $0.0.value != $0.1.value }) else {
+            return first < second
+                ? ("it is as good as \(second), and its name comes first", "it is as good, and its name comes later") : nil
+        }
+        return own.value < others.value ? (own.better, others.worse) : nil
+    }
+
+    /// Why a server comes before all other candidates, as a clause.
+    package func reasonToPrefer(_ name: String, besides excluded: Set<String>) -> String {
+        if name == view.settings.primary?.target { return "it was asked for" }
+        guard let rival = candidates(besides: excluded.union([name])).first else { return "no other server can become the primary" }
+        return reasons(for: name, before: rival)?.better ?? "writers would wait longer for \(rival)"
+    }
+
+    /// The event for the history that only the leader can make; nil if the settings show everything about the change.
+    func event(for change: Change) -> HistoryEvent? {
+        guard case .choose(let name) = change, let primary = view.settings.primary else { return nil }
+        let givenUp = primary.step == .chosen && primary.server != name ? [primary.server] : []
+        let reason = reasonToPrefer(name, besides: view.failed.union(givenUp))
+        return HistoryEvent(
+            .chosen, "\(name) is chosen\(givenUp.map { " instead of \($0)" }.joined()): \(reason)", subject: name, from: primary.former,
+            to: name, cause: primary.cause)
+    }
+}
+
+extension ObservedServer {
+    /// The version without its last number. Within a series, servers can replicate from each other.
+    fileprivate var releaseSeries: ServerVersion { ServerVersion(release.major, release.minor, 0) }
+}

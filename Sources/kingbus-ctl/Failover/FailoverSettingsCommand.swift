@@ -1,0 +1,63 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+
+struct FailoverSettingsCommand: CtlCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "settings",
+        abstract: "Shows or changes when a primary is replaced automatically.",
+        discussion: """
+            Without options, it prints the settings. A setting that you leave out stays as it is. A primary is replaced automatically only \
+            after kingbus-ctl failover auto on.
+
+            EXAMPLES
+              kingbus-ctl failover settings
+              kingbus-ctl failover settings --detect-after 10s --max-per-hour 1
+              kingbus-ctl failover settings --stuck-after 30s --enable-events
+            """
+    )
+
+    @OptionGroup var connection: ConnectionOptions
+
+    @Option(
+        help: ArgumentHelp("Replace a primary that has not answered for this long: 3s to 1h. At first it is 3s.", valueName: "time"),
+        transform: AgeAmount.init(typed:))
+    var detectAfter: AgeAmount?
+
+    @Option(
+        help: ArgumentHelp(
+            "Replace a primary that answers, but could not commit for this long: 5s to 1h, or never. At first it is never.",
+            valueName: "time"),
+        transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: AgeAmount.init(typed:)) })
+    var stuckAfter: Limit<AgeAmount>?
+
+    @Option(
+        help: ArgumentHelp(
+            "After this many automatic changes within an hour, a person decides: 1 to 60. At first it is 3.", valueName: "number")
+    )
+    var maxPerHour: UInt64?
+
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Whether a new primary runs the scheduled events that were enabled at the old one. At first it does not.")
+    var enableEvents: Bool?
+
+    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        let path = "/v1/failover/settings"
+        let change = FailoverSettingsChange(
+            detectAfter: detectAfter, stuckAfter: stuckAfter, maxPerHour: maxPerHour, enableEvents: enableEvents)
+        let answer = change == FailoverSettingsChange() ? try await client.get(path) : try await client.put(path, change)
+        try print(answer) { () throws(ClusterError) in try answer.decoded(FailoverSettingsAnswer.self).text }
+        return .success
+    }
+}
+
+extension FailoverSettingsAnswer {
+    var text: String {
+        var table = Table(["detect-after", QuantityText.text(seconds: detectAfter)])
+        table.add(["stuck-after", stuckAfter.map(QuantityText.text) ?? "never"])
+        table.add(["max-per-hour", "\(maxPerHour)"])
+        table.add(["enable-events", enableEvents ? "yes" : "no"])
+        return table.text
+    }
+}

@@ -1,0 +1,44 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+
+struct HistoryCommand: CtlCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "history",
+        abstract: "Shows the last changes of the primary, the servers, the members and the upstream.",
+        discussion: """
+            The cluster keeps the last 200 events, and all nodes have the same ones. The newest comes last. Times are in UTC. BY is the \
+            person who asked for a change; it is - if the cluster has acted by itself.
+
+            EXAMPLES
+              kingbus-ctl history --limit 10
+            """
+    )
+
+    @OptionGroup var connection: ConnectionOptions
+
+    @Option(help: ArgumentHelp("Show only this many of the newest events. (default: all)", valueName: "number"))
+    var limit: UInt64?
+
+    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        let answer = try await client.get("/v1/history" + (limit.map { "?limit=\($0)" } ?? ""))
+        try print(answer) { () throws(ClusterError) in try answer.decoded(HistoryAnswer.self).text }
+        return .success
+    }
+}
+
+extension HistoryAnswer {
+    var text: String {
+        guard !events.isEmpty else { return "there are no events\n" }
+        var table = Table(["TIME", "EVENT", "BY", "WHAT HAPPENED"])
+        for event in events {
+            var message = event.message
+            if event.kind.rawValue == HistoryEvent.Kind.promoted.rawValue, let seconds = event.seconds {
+                message += "; the change took \(Wording.seconds(seconds))"
+            }
+            if let failure = event.hookFailure { message += "; the hook has failed: \(failure)" }
+            table.add([event.time, "\(event.kind)", event.by ?? Wording.absent, message])
+        }
+        return table.text
+    }
+}

@@ -1,0 +1,102 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+
+struct MaintenanceCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "maintenance",
+        abstract: "Makes Kingbus leave a MySQL server alone for a time, or all of them.",
+        discussion: """
+            EXAMPLES
+              kingbus-ctl maintenance on db2 --for 2h --reason "new disk"
+              kingbus-ctl maintenance list
+              kingbus-ctl maintenance off db2
+            """,
+        subcommands: [On.self, Off.self, List.self]
+    )
+
+    private static let path = "/v1/maintenance"
+
+    struct On: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Begins a maintenance, or gives it another end.",
+            discussion: """
+                With a name, Kingbus changes nothing at this server, does not choose it, and raises no alert for it. Load balancers send no \
+                readers there. If it is the primary, it is not replaced automatically.
+
+                Without a name, Kingbus changes nothing at any server and replaces no primary. A primary that restarts stays read-only. The \
+                cluster still stores and acknowledges commits, and kingbus-ctl failover works.
+
+                EXAMPLES
+                  kingbus-ctl maintenance on db2 --for 2h --reason "new disk"
+                  kingbus-ctl maintenance on --for 30m --reason "work on the network"
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The server. (default: the whole cluster)")
+        var name: String?
+
+        @Option(
+            name: .customLong("for"), help: ArgumentHelp("It ends by itself after this time, as 30m or 2h; at most 7d.", valueName: "time"),
+            transform: AgeAmount.init(typed:))
+        var duration: AgeAmount
+
+        @Option(help: ArgumentHelp("Why, for the status and the history.", valueName: "text"))
+        var reason: String
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let answer = try await client.put(path, MaintenanceRequest(server: name, seconds: duration.seconds, reason: reason))
+            try print(answer) { () throws(ClusterError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            return .success
+        }
+    }
+
+    struct Off: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Ends a maintenance.",
+            discussion: """
+                Without a name, this ends the maintenance of the cluster, but not those of single servers.
+
+                EXAMPLES
+                  kingbus-ctl maintenance off db2
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The server. (default: the whole cluster)")
+        var name: String?
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let answer = try await client.delete(path, MaintenanceEnd(server: name))
+            try print(answer) { () throws(ClusterError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            return .success
+        }
+    }
+
+    struct List: CtlCommand {
+        static let configuration = CommandConfiguration(abstract: "Shows what is in maintenance, and until when.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let answer = try await client.get(path)
+            try print(answer) { () throws(ClusterError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            return .success
+        }
+    }
+}
+
+extension MaintenanceListAnswer {
+    var text: String { maintenance.isEmpty ? "nothing is in maintenance\n" : maintenance.map { $0.line + "\n" }.joined() }
+}
+
+extension MaintenanceStatus {
+    /// `db2 is in maintenance until 2026-01-31T10:20:30Z (1h59m): new disk; by ann@pc7`.
+    var line: String {
+        let left = QuantityText.text(seconds: secondsLeft < 600 ? secondsLeft : secondsLeft / 60 * 60)
+        return "\(server ?? "the cluster") is in maintenance until \(until) (\(left)): \(reason)\(by.map { "; by \($0)" } ?? "")".onOneLine
+    }
+}

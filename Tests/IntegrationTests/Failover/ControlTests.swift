@@ -1,0 +1,199 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// What an operator decides about failovers, with real servers, while leaders die.
+    @Suite("Failover controls", .serialized) struct FailoverControls {
+        @Test("settings, zones, maintenance and the history outlive the leader, and decide about the next primary")
+        func ordinary() async throws {
+            let servers = try await FailoverServers.start(count: 3)
+            let cluster = servers.cluster
+            try await servers.insist("failover", "settings", "--detect-after", "4s", "--max-per-hour", "1")
+            try await servers.place("db1", in: "east")
+            try await servers.place("db2", in: "west", priority: 200)
+            try await servers.place("db3", in: "east")
+            try await servers.expectPlan(toContain: "db3 would become the primary", "it is not in the zone east")
+            try await servers.insist("maintenance", "on", "db3", "--for", "1h", "--reason", "new disk")
+            try await servers.replaceLeader()
+            #expect(try await cluster.control("failover", "settings").contains("detect-after   4s"))
+            #expect(try await cluster.control("maintenance", "list").hasPrefix("db3 is in maintenance until "))
+            #expect(try await cluster.waitForLeader().get("/v1/servers/db3/replica").status == 503)
+            try await servers.expectPlan(toContain: "db2 would become the primary", "it is in maintenance")
+            try await servers.insist("maintenance", "off", "db3")
+
+            let writer = Task { try await servers["db1"].query("BEGIN; INSERT INTO safe.t VALUES (-1, 0); SELECT SLEEP(100)", as: "app") }
+            try await servers.expectPlan(toContain: "db3 would become the primary", "would delay the change", " app ")
+            await servers["db1"].kill()
+            _ = try? await writer.value
+            try await servers.waitForPrimary(otherThan: "db1")
+            try await servers.replaceLeader()
+            let events = try await servers.history()
+            let closed = try #require(events.lastIndex { $0.kind == "closed" })
+            #expect(events[closed].cause == "silence" && events[closed].by == nil)
+            #expect(events[closed + 1].message == "db3 is chosen: it is in the zone east")
+            #expect(events.contains { $0.kind == "promoted" && $0.from == "db1" && $0.seconds != nil })
+            #expect(events.filter { $0.kind == "maintenance" }.map { $0.by?.contains("127.0.0.1") } == [true, true])
+            #expect(try await cluster.control("history", "--limit", "50").contains("db1 is closed: it no longer answers"))
+            #expect(try await cluster.control("servers", "list").contains("but paused: a primary was replaced within the last hour"))
+        }
+
+        @Test("a primary that is back before --detect-after stays, also with a new leader", .enabled(if: isLongRun))
+        func detection() async throws {
+            let servers = try await FailoverServers.start()
+            try await servers.insist("failover", "settings", "--detect-after", "20s")
+            servers.link(to: "db1").cut()
+            try await servers.waitForAlert("after 20 s without an answer")
+            try await servers.replaceLeader()
+            try await servers.waitForAlert("after 20 s without an answer")
+            servers.link(to: "db1").repair()
+            try await eventually("all nodes to reach db1") { try await servers.report()["db1"]?.reachedBy.count == 3 }
+            #expect(try await servers.report().primary.epoch == 1)
+            let begin = ContinuousClock.now
+            await servers["db1"].kill()
+            try await servers.waitForPrimary(otherThan: "db1")
+            // The last answer may be from two seconds before.
+            #expect(begin.duration(to: .now) > .seconds(18))
+        }
+
+        @Test("in maintenance a primary is neither replaced nor opened, until the time is over", .enabled(if: isLongRun))
+        func maintenance() async throws {
+            let servers = try await FailoverServers.start()
+            let clients = FailoverClients(of: servers)
+            try await servers.insist("maintenance", "on", "--for", "1h", "--reason", "upgrade")
+            try await clients.write {
+                try await clients.nextCommit(after: .now)
+                await servers["db1"].kill()
+                try await servers.replaceLeader()
+                try await servers.waitForAlert("not replaced as the primary: the cluster is in maintenance")
+                try await servers["db1"].start()
+                try await servers.waitForAlert("waiting for the end of the maintenance")
+                #expect(try await servers["db1"].value("SELECT @@super_read_only") == "1")
+                try await servers.insist("maintenance", "on", "--for", "3s", "--reason", "nearly done")
+                try await servers.replaceLeader()
+                try await clients.nextCommit(after: .now)
+            }
+            #expect(try await servers.history().last { $0.kind == "maintenance" }?.message == "the maintenance of the cluster has ended")
+            #expect(try await servers.report().primary.epoch == 1)
+            try await servers.expectAll(clients)
+        }
+
+        @Test(
+            "a person's failover in maintenance is finished and recorded once, if the leader dies after a step", .enabled(if: isLongRun),
+            arguments: ["closed", "chosen", "open"])
+        func changeInMaintenance(step: String) async throws {
+            let servers = try await FailoverServers.start(lastStep: step)
+            let clients = FailoverClients(of: servers)
+            try await servers.insist("maintenance", "on", "--for", "1h", "--reason", "upgrade")
+            try await clients.write {
+                try await clients.nextCommit(after: .now)
+                // The next leader would end, too, after it has given up a change. So ask only until the primary is closed.
+                try await eventually("db1 to be closed") {
+                    if try await servers.report().primary.epoch > 1 { return true }
+                    try await servers.restartNodes()
+                    _ = try? await servers.cluster.control("failover", "--to", "db2", "--timeout", "10s")
+                    return false
+                }
+                try await clients.nextCommit(after: .now, notAt: "db1")
+                try await servers.restartNodes()
+            }
+            try await servers.expectAll(clients)
+            let steps = try await servers.history().filter { ["closed", "promoted"].contains($0.kind) }
+            #expect(steps.map(\.kind) == ["closed", "promoted"] && steps.allSatisfy { $0.cause == "request" && $0.by != nil })
+        }
+
+        @Test(
+            "a dry run lists the statements and locks that would delay a change", .enabled(if: isLongRun),
+            arguments: [MySQLRelease.v80, .v84, .newest])
+        func writes(release: MySQLRelease) async throws {
+            guard try await release.isAvailable else { return }
+            let servers = try await FailoverServers.start(
+                release: release, options: ["--performance-schema=ON", "--default-time-zone=+09:00"])
+            try await servers["db1"].execute("CREATE TABLE safe.u (id INT PRIMARY KEY)")
+            let statements = [
+                "/* job */ INSERT INTO safe.t VALUES (1, SLEEP(100))", "LOCK TABLES safe.u WRITE; DO SLEEP(100)", "SELECT SLEEP(100)",
+            ]
+            let sessions = statements.map { sql in Task { try await servers["db1"].query(sql, as: "app") } }
+            let plan = try await servers.expectPlan(toContain: "INSERT", "DO")
+            #expect(!plan.contains("SELECT") && plan.firstMatch(of: /[0-9]{3} s/) == nil, "\(plan)")
+            try await servers.replaceLeader()
+            try await servers.expectPlan(toContain: "INSERT", "DO")
+            #expect(try await servers.report().primary.epoch == 1)
+            await servers["db1"].kill()
+            for session in sessions { _ = try? await session.value }
+        }
+
+        @Test("changes of the members and of the upstream are in the history", .enabled(if: isLongRun))
+        func members() async throws {
+            let servers = try await FailoverServers.start(count: 1, isRegistered: false)
+            let cluster = servers.cluster
+            try await eventually("an event about the upstream") {
+                try await servers.insist("upstream", "stop")
+                try await servers.insist("upstream", "start")
+                return try await servers.history().contains { $0.message == "the upstream is stopped" }
+            }
+            let former = try await cluster.killLeader()
+            try await servers.insist("members", "remove", former, "--yes")
+            #expect(try await servers.history().filter { $0.kind == "member" }.map(\.message) == ["the member \(former) is removed"])
+        }
+    }
+}
+
+extension FailoverServers {
+    fileprivate struct Event: Decodable, Equatable {
+        var number: Int
+        var kind: String
+        var message: String
+        var from: String?
+        var cause: String?
+        var by: String?
+        var seconds: Double?
+    }
+
+    /// Runs kingbus-ctl until it succeeds. On a busy machine, leadership can move at any time.
+    @discardableResult
+    fileprivate func insist(_ arguments: String..., until isWanted: (String) -> Bool = { _ in true }) async throws -> String {
+        var last = ""
+        do {
+            try await eventually("kingbus-ctl \(arguments.joined(separator: " "))") {
+                last = try await cluster.control(arguments)
+                return isWanted(last)
+            }
+        } catch { throw CommandFailed(description: "\(error): \(last)") }
+        return last
+    }
+
+    fileprivate func place(_ name: String, in zone: String, priority: Int = 100) async throws {
+        let url = "mysql://\(Self.account.name)@127.0.0.1:\(link(to: name).port)"
+        try await insist("servers", "add", name, url, "--zone", zone, "--priority", "\(priority)")
+    }
+
+    @discardableResult
+    fileprivate func expectPlan(toContain parts: String...) async throws -> String {
+        try await insist("failover", "--dry-run") { plan in parts.allSatisfy { plan.contains($0) } }
+    }
+
+    fileprivate func waitForAlert(_ text: String) async throws {
+        try await cluster.waitForLeader().waitToReport(text) { $0.alerts.contains { $0.message.contains(text) } }
+    }
+
+    /// Kills the leader, waits for the next one, and starts the killed node again.
+    fileprivate func replaceLeader() async throws {
+        _ = try await cluster.waitForLeader(otherThan: try await cluster.killLeader())
+        try await restartNodes()
+    }
+
+    /// The history, as soon as all running nodes have the same one.
+    fileprivate func history() async throws -> [Event] {
+        struct Answer: Decodable { var events: [Event] }
+        var histories: [[Event]] = []
+        try await eventually("the same history on all nodes") {
+            histories = []
+            for node in cluster.nodes where node.isRunning {
+                histories.append(try JSONDecoder().decode(Answer.self, from: try await node.get("/v1/history").body).events)
+            }
+            return histories.allSatisfy { $0 == histories[0] }
+        }
+        return histories[0]
+    }
+}
