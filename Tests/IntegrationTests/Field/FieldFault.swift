@@ -10,6 +10,8 @@ struct FieldFault: Sendable, CustomStringConvertible {
         case restart
         /// The primary is killed while automatic failover is off, and a person makes a replica writable.
         case promotionByHand
+        /// The same, and the person runs `servers adopt` before the old primary is back.
+        case adoption
     }
 
     /// Why Kingbus does not answer the primary before the fault, so that commits wait and become a surplus.
@@ -27,7 +29,7 @@ struct FieldFault: Sendable, CustomStringConvertible {
     var sequel: Sequel?
 
     /// Whether the first primary may lose what it knows only in memory.
-    var restartsPrimary: Bool { [.kill, .shutDown, .restart, .promotionByHand].contains(kind) || sequel != nil }
+    var restartsPrimary: Bool { [.kill, .shutDown, .restart, .promotionByHand, .adoption].contains(kind) || sequel != nil }
 
     /// Whether a healthy cluster must bring writes back without a person.
     var needsNoPerson: Bool { [.kill, .freeze, .cutOff, .killLeader, .killNodes, .killReplica].contains(kind) && silence != .nodes }

@@ -45,6 +45,7 @@ extension IntegrationTests {
             plan("shutdown with a quiet error log", .quietErrorLog, .start, unansweredShutdown),
             plan("writable replica", .writableReplica, at: 1, .running, change),
             FieldPlan(name: "promotion by hand", fault: FieldFault(kind: .promotionByHand)),
+            FieldPlan(name: "adoption in maintenance", fault: FieldFault(kind: .adoption), maintenance: .cluster),
         ]
 
         /// No commit ends.

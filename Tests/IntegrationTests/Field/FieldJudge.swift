@@ -10,6 +10,7 @@ struct Violation: Error, CustomStringConvertible {
         case unannounced = "healthy before the fault, but writes do not come back without a person"
         case stuck = "the hints do not lead back to healthy"
         case refused = "the hints of a refusal do not help"
+        case maintenance = "the primary has changed against a maintenance"
         case crash = "a node has ended by itself"
     }
 

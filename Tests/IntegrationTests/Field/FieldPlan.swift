@@ -19,6 +19,9 @@ struct FieldPlan: Sendable {
         var time: Time
     }
 
+    /// What is in maintenance from right before the fault until some seconds after it.
+    enum Maintenance: CaseIterable, Sendable { case cluster, primary, replica }
+
     /// The name of the run in messages, and of the folder with its logs.
     var name = ""
     var release = MySQLRelease.newest
@@ -27,6 +30,9 @@ struct FieldPlan: Sendable {
     var changes: [Change] = []
     var workload: [FieldWorkload] = []
     var fault: FieldFault
+    /// The zone of each server, by its name; empty for none.
+    var zones: [String: String] = [:]
+    var maintenance: Maintenance?
 }
 
 extension FieldPlan {
@@ -44,11 +50,20 @@ extension FieldPlan {
         self.init(
             name: "seed-\(seed)", release: installed.contains(wanted) ? wanted : .newest, servers: random.oneIn(3) ? 3 : 2,
             nodes: random.oneIn(4) ? 3 : 1, fault: FieldFault(using: &random))
+        addControls(seed: seed)
         workload = FieldWorkload.allCases.filter { random.oneIn(4) && ($0 != .taggedGTIDs || release != .v80) }
         for server in 0..<servers {
             for _ in 0...random.below(2) { add(FieldSetting.habits, at: server, using: &random) }
         }
         for _ in 0...random.below(3) { add(FieldSetting.hazards, at: random.below(servers), using: &random) }
+    }
+
+    /// Chooses what the operator has decided. These choices have their own generator, so they do not change the others of a seed.
+    private mutating func addControls(seed: UInt64) {
+        var random = SeededGenerator(seed: ~seed)
+        if random.oneIn(2) { for number in 1...servers { zones["db\(number)"] = random.oneIn(3) ? "west" : "east" } }
+        if random.oneIn(3) { maintenance = Maintenance.allCases[random.below(Maintenance.allCases.count)] }
+        if fault.kind == .kill || fault.kind == .shutDown, fault.sequel == nil, random.oneIn(3) { fault = FieldFault(kind: .adoption) }
     }
 
     private mutating func add(_ settings: [FieldSetting], at server: Int, using random: inout SeededGenerator) {
@@ -94,7 +109,8 @@ extension FieldPlan: CustomStringConvertible {
         let settings = changes.map { change in
             "\(change.setting.place == .all ? "all" : "db\(change.server + 1)") \(change.setting.name) (\(change.time.rawValue))"
         }
+        let controls = zones.sorted { $0.key < $1.key }.map { "\($0) in \($1)" } + (maintenance.map { ["maintenance of the \($0)"] } ?? [])
         let work = workload.isEmpty ? "plain" : workload.map { "\($0)" }.joined(separator: "+")
-        return (["MySQL \(release), \(servers) servers, \(nodes) nodes, \(work), \(fault)"] + settings).joined(separator: " | ")
+        return (["MySQL \(release), \(servers) servers, \(nodes) nodes, \(work), \(fault)"] + controls + settings).joined(separator: " | ")
     }
 }

@@ -85,6 +85,7 @@ struct FieldRun {
             try await user.insist(on: site.attachCommand(name), about: name)
             try await user.insist(on: site.addCommand(name), about: name)
         }
+        for (name, zone) in plan.zones { try await user.insist(on: site.addCommand(name) + ["--zone", zone], about: name) }
         try await user.insist(on: ["failover", "auto", "on"], about: "db1")
         try await user.reachHealth()
         if plan.fault.repair == .restoreBackup { try await site.backUp(try await roles()[1]) }
@@ -148,12 +149,19 @@ struct FieldRun {
         try await user.waitForWrites(isPromised: false) { [clients] in !clients.servers(reportingAfter: resumed).isEmpty }
         let roles = try await roles()
         let primary = roles[0]
+        let maintained = plan.maintenance.map { $0 == .cluster ? [] : [$0 == .primary ? primary : roles[1]] }
+        if let maintained { try await control(["maintenance", "on"] + maintained + ["--for", "1h", "--reason", "test"]) }
+        let epoch = try await site.overview().primary.epoch
         try await make(late)
         site.note("the fault, with the primary \(primary): \(fault)")
         if let silence = fault.silence { await fallSilent(silence, to: primary) }
         try await cause(fault.kind, roles)
         if fault.silence == .nodes { try launchNodes() }
         let struck = ContinuousClock.now
+        if let maintained {
+            try await watchMaintenance(of: roles, since: epoch)
+            try await control(["maintenance", "off"] + maintained)
+        }
         try await user.waitForWrites(isPromised: fault.needsNoPerson && late.isEmpty) { [clients, site] in
             clients.servers(reportingAfter: struck).contains { $0 != primary || !site.isDown(primary) }
         }
@@ -164,6 +172,23 @@ struct FieldRun {
         try await endFaults()
         if let sequel = fault.sequel { try await cause(sequel, former: primary) }
         try await user.reachHealth(notBefore: late.isEmpty ? .now : struck + FieldUser.noticeTime)
+    }
+
+    /// Runs kingbus-ctl until the nodes have a leader that accepts the command.
+    private func control(_ arguments: [String]) async throws {
+        try await eventually("kingbus-ctl \(arguments.joined(separator: " "))") { try await site.control(arguments) == nil }
+    }
+
+    /// Looks, for longer than an automatic failover takes, for a change of the primary that the maintenance forbids.
+    private func watchMaintenance(of roles: [String], since epoch: UInt64) async throws {
+        let isRequested = [.plannedChange, .forcedChange, .adoption].contains(plan.fault.kind)
+        var forbidden: FailoverServers.Report.Primary?
+        try? await eventually("a change of the primary", within: FieldUser.noticeTime + .seconds(1)) {
+            let primary = try await site.overview().primary
+            if plan.maintenance == .replica ? primary.server == roles[1] : primary.epoch > epoch && !isRequested { forbidden = primary }
+            return forbidden != nil
+        }
+        if let forbidden { throw Violation(kind: .maintenance, evidence: "\(forbidden)") }
     }
 
     /// Stops the answers of Kingbus, and lets commits pile up.
@@ -192,13 +217,15 @@ struct FieldRun {
             await fallSilent(.nodes, to: primary)
             try launchNodes()
         case .killReplica: await site[replica].kill()
-        case .restart, .promotionByHand:
+        case .restart, .promotionByHand, .adoption:
             try await site.control(["failover", "auto", "off"])
             await site[primary].kill()
-            if kind == .promotionByHand {
+            if kind != .restart {
                 try await site.run("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF", on: replica, within: .seconds(90))
                 clients.learn(of: replica)
             }
+            // Kingbus refuses a server that lacks transactions. The alerts then show what to do.
+            if kind == .adoption { try await site.control(["servers", "adopt", replica, "--timeout", "15s"]) }
             try await site.revive(primary)
         }
     }
