@@ -63,6 +63,13 @@ extension Failover {
         }
     }
 
+    /// Asks the primary for its long writes, the oldest first.
+    ///
+    /// - Throws: ``NodeError`` with the reason as a clause.
+    package func runningWrites(at primary: RegisteredServer) async throws(NodeError) -> [RunningWrite] {
+        try await visit(primary, within: .seconds(3)) { (target) throws(ServerTaskError) in try RunningWrite.all(at: target) }
+    }
+
     /// Runs `body` on a thread of its own, because each question blocks. The target's stopper ends it when the time is over.
     private func visit<Value: Sendable>(
         _ server: RegisteredServer, within time: Duration, _ body: @escaping @Sendable (ServerTarget) throws(ServerTaskError) -> Value

@@ -21,18 +21,13 @@ extension FailoverDecision {
     /// Whether Kingbus may bring back a server, or restore its settings.
     func mayTend(_ name: String) -> Bool { view.maintenance(of: "") == nil || name == view.settings.primary?.former }
 
-    /// Why maintenance keeps Kingbus from replacing the primary; nil if it does not.
-    var reasonOfMaintenance: String? {
-        (view.maintenance(of: "") ?? view.settings.primary.flatMap { view.maintenance(of: $0.server) })
-            .map { "\($0.subject) is in maintenance" }
-    }
-
-    /// Whether the new primary is open, and nothing more can be done for the former one.
+    /// Whether the new primary is open and runs its events, and nothing more can be done for the former one.
     private func isComplete(_ primary: PrimaryStep) -> Bool {
         // A server that was promoted by hand is open at once, and gets its settings later.
         guard let new = facts[primary.server], !new.isYetToBeOpened, new.waitsForACK, new.startsClosed, view.running.isEmpty else {
             return false
         }
+        guard stoppedEvents.isEmpty || !view.settings.policy.enablesEvents else { return false }
         guard let former = view.settings[primary.former], ![.member, .held].contains(former.standing) else { return true }
         // Its facts are also missing for a moment after each task, but its progress is not.
         return view.progress[former.name] == nil || view.maintenance(of: former.name) != nil
@@ -64,5 +59,12 @@ extension FailoverDecision.View {
         guard let primary = settings.primary else { return 0 }
         let isUnderWay = settings.openPrimary == nil || facts[primary.server]?.isYetToBeOpened == true
         return isUnderWay ? primary.epoch - 1 : primary.epoch
+    }
+}
+
+extension FailoverSettings {
+    /// The maintenance that keeps Kingbus from replacing the primary: that of the cluster, or its own.
+    package func maintenanceOfPrimary(at now: UInt64) -> Maintenance? {
+        maintenance(of: "", at: now) ?? primary.flatMap { maintenance(of: $0.server, at: now) }
     }
 }

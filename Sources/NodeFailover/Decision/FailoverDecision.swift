@@ -116,6 +116,8 @@ package struct FailoverDecision {
                 settings.upstream.version += 1
                 return true
             case .close(let cause, let target, let doubt):
+                // A maintenance may have begun since the decision.
+                if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
                 return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
                     && settings.setStanding(.left, of: primary.server, reason: doubt ?? "")
             case .choose(let name):
@@ -218,7 +220,7 @@ package struct FailoverDecision {
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
     package var reasonNotToReplace: String? {
         if !view.settings.isAutomatic { return "automatic failover is off" }
-        if let reasonOfMaintenance { return reasonOfMaintenance }
+        if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) { return "\(maintenance.subject) is in maintenance" }
         guard view.settings.mayChangeAutomatically(at: view.now) else {
             return "\(view.settings.policy.limitReached), so a person has to decide"
         }

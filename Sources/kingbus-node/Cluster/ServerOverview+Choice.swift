@@ -60,7 +60,7 @@ extension ServerOverview {
     /// Whether a person has accepted that the primary would not be replaced now.
     var isFailoverInMaintenance: Bool {
         guard let primary = settings.openPrimary else { return false }
-        if view.maintenance(of: "") ?? view.maintenance(of: primary.name) != nil { return true }
+        if settings.maintenanceOfPrimary(at: view.now) != nil { return true }
         let others = settings.servers.filter { $0.name != primary.name && $0.priority > 0 }
         return !others.isEmpty && others.allSatisfy { view.maintenance(of: $0.name) != nil }
     }

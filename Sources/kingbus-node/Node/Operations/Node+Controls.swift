@@ -41,10 +41,12 @@ extension Node {
         let overview = serverOverview()
         var plan = try overview.plan(for: request)
         // A forced change waits for no write.
-        if request.force != true {
-            let (writes, failure) = await failover.runningWrites()
-            plan.writes = writes.map { LongWrite(id: $0.id, user: $0.user, seconds: $0.seconds, rows: $0.rows, statement: $0.statement) }
-            plan.warning = failure.map { "the writes at the primary are not known: \($0)" }
+        if request.force != true, let primary = overview.settings.openPrimary {
+            do throws(NodeError) {
+                plan.writes = try await failover.runningWrites(at: primary).map {
+                    LongWrite(id: $0.id, user: $0.user, seconds: $0.seconds, rows: $0.rows, statement: $0.statement)
+                }
+            } catch { plan.warning = "the writes at the primary are not known: \(error)" }
         }
         var answer = FailoverAnswer(epoch: overview.settings.primary?.epoch ?? 0)
         answer.plan = plan
