@@ -30,4 +30,24 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresGaps
     /// Two servers with one `server_id` are not noticed.
     case ignoresServerIDs
+    /// The maintenance of the cluster is not noticed.
+    case ignoresClusterMaintenance
+    /// The maintenance of a server is not noticed.
+    case ignoresServerMaintenance
+    /// Maintenance of the cluster also stops the change that a person has asked for, before the new primary is open.
+    case stopsChangeInMaintenance
+    /// Maintenance stays after its time.
+    case keepsMaintenance
+    /// Zones are not noticed.
+    case ignoresZones
+    /// A silent primary is replaced after three seconds, whatever is set.
+    case ignoresDetectTime
+    /// More primaries are replaced within an hour than is set.
+    case ignoresHourlyLimit
+    /// A server that was promoted by hand is adopted and opened although it lacks transactions of the log.
+    case adoptsIncomplete
+    /// A step is committed without its event in the history.
+    case skipsHistory
+    /// Events are written while a member cannot read them.
+    case writesHistoryTooEarly
 }

@@ -44,6 +44,13 @@ final class FailoverSimulation {
     private var progress: [String: ServerProgress] = [:]
     private var lastSign: [String: UInt64] = [:]
 
+    /// The microseconds in a second of ``wallClock``. An hour passes within seconds, so that the limit of automatic changes is rarely an obstacle.
+    private var wallSecond: UInt64 = 1000
+    /// When each primary was closed automatically, in the seconds of ``wallClock``.
+    private var automaticChanges: [UInt64] = []
+    /// The epoch of the last primary that Kingbus has opened for writes.
+    private var openedEpoch: UInt64 = 0
+
     private var nextRow = 1
     private var isHealed = false
     private var reportedAtEnd = 0
@@ -54,6 +61,8 @@ final class FailoverSimulation {
         var reported = 0
         var kills = 0
         var undone = 0
+        var adoptions = 0
+        var maintenances = 0
     }
 
     private static let silence: UInt64 = 3_000_000
@@ -74,6 +83,10 @@ final class FailoverSimulation {
         }
         servers[1].hasFilter = chance(10)
         if servers.count == 3, chance(20) { servers[2].serverID = servers[0].serverID }
+        if chance(20) { wallSecond = 10_000 }
+        // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
+        settings.featureLevel = .four
+        if chance(70) { upgrade() } else if chance(50) { later(draw(0...Self.duration)) { $0.upgrade() } }
     }
 
     // MARK: - Running
@@ -86,6 +99,7 @@ final class FailoverSimulation {
         later(0) { $0.decide() }
         later(100_000) { $0.write() }
         later(draw(1_000_000...6_000_000)) { $0.causeFault() }
+        later(draw(1_000_000...40_000_000)) { $0.beginMaintenance() }
         at(Self.duration) { $0.heal() }
         while violation == nil, let (time, action) = queue.next() {
             now = time
@@ -111,6 +125,9 @@ final class FailoverSimulation {
 
     private var clock: NIODeadline { .uptimeNanoseconds((now + 1) * 1000) }
 
+    /// Seconds since 1970.
+    private var wallClock: UInt64 { now / wallSecond }
+
     // MARK: - Rules
 
     private func checkReports() {
@@ -132,6 +149,7 @@ final class FailoverSimulation {
         guard let primary = settings.failover.openPrimary, settings.failover.primary?.step == .open else {
             return "no server is the primary: \(settings.failover.primary.map { "\($0.server) is \($0.step)" } ?? "")"
         }
+        guard settings.failover.maintenance.isEmpty else { return "a maintenance has not ended" }
         for server in servers {
             guard settings.failover[server.name]?.standing == .member else {
                 return "\(server.name) is \(settings.failover[server.name].map { "\($0.standing)" } ?? "gone")"
@@ -230,13 +248,15 @@ final class FailoverSimulation {
         view.facts = recent.mapValues(\.facts)
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
         if sabotage != .ignoresDoubt { view.doubt = doubt }
-        if sabotage != .ignoresGaps { view.progress = progress }
+        view.primaryQuietSeconds = sabotage == .ignoresDetectTime ? .infinity : quietSeconds
+        if sabotage != .ignoresGaps { view.progress = progress.filter { !isSilent($0.key) } }
         if sabotage != .ignoresServerIDs { view.serverIDs = answers.mapValues(\.facts.serverID) }
         view.isPulling = isPulling
         view.isOwnStep = ownStep != nil && ownStep == settings.failover.primary
         view.address = HostPort(host: "n1", port: 3307)
-        // An hour passes in a second, so that the limit of automatic changes is no obstacle.
-        view.now = now / 1000
+        view.now = wallClock
+        view.featureLevel = settings.featureLevel
+        sabotage?.falsify(&view)
         memory.complete(&view, with: recent, at: clock)
         if sabotage == .opensTooEarly { view.required = GTIDSet() }
         for (name, var facts) in view.facts where sabotage == .ignoresFilters || sabotage == .ignoresWritableReplicas {
@@ -247,6 +267,8 @@ final class FailoverSimulation {
         }
         return view
     }
+
+    private var quietSeconds: Double { Double(now - (settings.failover.primary.flatMap { lastSign[$0.server] } ?? 0)) / 1e6 }
 
     private var doubt: String? {
         guard let facts = settings.failover.openPrimary.flatMap({ answers[$0.name]?.facts }) else { return nil }
@@ -267,6 +289,8 @@ final class FailoverSimulation {
         }
         guard case .open = change else { return }
         for name in view.facts.keys where isReplica(name) && answers[name]?.facts.isReadOnly == false {
+            // A person may write at a server in maintenance.
+            guard settings.failover.maintenance(of: name, at: wallClock) == nil else { continue }
             fail("a server is opened while \(name) accepts writes")
         }
     }
@@ -276,22 +300,47 @@ final class FailoverSimulation {
         guard hasLeader, !isBusy else { return }
         let view = makeView()
         let epoch = settings.failover.primary?.epoch ?? 0
-        switch FailoverDecision(view).next {
+        let action = FailoverDecision(view).next
+        let rules = ControlRules(
+            settings: settings.failover, now: wallClock, quietSeconds: quietSeconds, automaticChanges: automaticChanges,
+            isOpened: openedEpoch == epoch, view: view)
+        if let violation = rules.violation(in: action) { fail(violation) }
+        switch action {
         case .wait: return
         case .change(let change):
             check(change, view)
-            record(change, epoch)
+            record(change, FailoverDecision(view).event(for: change), epoch)
         case .perform(let task, let name): perform(task, at: name)
         }
     }
 
-    private func record(_ change: FailoverDecision.Change, _ epoch: UInt64) {
+    /// Commits an entry, as `Consensus.changeSettings(_:completion:)` does.
+    ///
+    /// - Parameter change: returns false if it does not fit.
+    @discardableResult
+    private func commit(by author: String = "", _ change: (inout ClusterSettings) -> Bool) -> Bool {
+        var next = settings
+        guard change(&next) else { return false }
+        if sabotage == .writesHistoryTooEarly { next.featureLevel = .five }
+        if sabotage != .skipsHistory || chance(90) { next.recordChanges(since: settings, at: now / 1000, by: author) }
+        next.featureLevel = settings.featureLevel
+        if let violation = ControlRules.violation(inEntry: next, after: settings) { fail(violation) }
+        settings = next
+        return true
+    }
+
+    private func record(_ change: FailoverDecision.Change, _ event: HistoryEvent?, _ epoch: UInt64) {
         isBusy = true
         let term = term
         later(draw(1000...(chance(5) ? 5_000_000 : 300_000))) { simulation in
             guard simulation.term == term, simulation.hasLeader else { return }
             simulation.isBusy = false
-            guard change.apply(to: &simulation.settings, epoch: epoch, at: simulation.now / 1000) else { return }
+            let isCommitted = simulation.commit { settings in
+                if let event { settings.note(event) }
+                return change.apply(to: &settings, epoch: epoch, at: simulation.wallClock)
+            }
+            guard isCommitted else { return }
+            if case .close(let cause, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
             if case .open = change { simulation.totals.changes += 1 }
             simulation.note("\(change)")
@@ -311,6 +360,9 @@ final class FailoverSimulation {
         later(draw(500...(chance(10) ? 3_000_000 : 50_000))) { simulation in
             let outcome = server.perform(task, simulation.sabotage)
             simulation.note("\(name): \(task.name)\(outcome.failure.map { " failed: \($0.reason)" } ?? "")")
+            if outcome.failure == nil, task == .open, simulation.settings.failover.openPrimary?.name == name {
+                simulation.openedEpoch = simulation.settings.failover.primary?.epoch ?? 0
+            }
             if outcome.failure == nil, case .undo = task { simulation.undone(at: server) }
             guard simulation.term == term, simulation.hasLeader else { return }
             simulation.memory.ended(for: owner, with: outcome, at: simulation.clock)
@@ -338,7 +390,7 @@ final class FailoverSimulation {
         later(draw(1_000_000...8_000_000)) { $0.causeFault() }
         let primary = settings.failover.openPrimary.flatMap { self.server($0.name) }
         let server = chance(70) ? primary ?? servers[0] : servers[Int.random(in: servers.indices, using: &random)]
-        switch Int.random(in: 0..<12, using: &random) {
+        switch Int.random(in: 0..<13, using: &random) {
         case 0...3 where server.isRunning:
             note("\(server.name) is killed")
             totals.kills += 1
@@ -351,6 +403,7 @@ final class FailoverSimulation {
             later(draw(200_000...15_000_000)) { _ in server.isReachable = true }
         case 6...7: changeLeader()
         case 10...11 where server.isRunning && settings.failover.primary?.step == .open: tamper(with: server)
+        case 12 where server === primary: promoteByHand(insteadOf: server)
         default: requestChange()
         }
     }
@@ -410,13 +463,83 @@ final class FailoverSimulation {
         let (isForced, doubt) = (chance(30), doubt)
         // The node refuses a change if no other server can become the primary.
         guard !FailoverDecision(makeView()).candidates(besides: [settings.failover.primary?.server ?? ""]).isEmpty else { return }
-        let isAccepted =
+        let isAccepted = commit(by: "ann") { settings in
             isForced
-            ? FailoverDecision.Change.close(.request, target: target.name, doubt: doubt).apply(to: &settings, epoch: epoch, at: now / 1000)
-            : settings.leavePrimary(to: target.name, at: now / 1000)
+                ? FailoverDecision.Change.close(.request, target: target.name, doubt: doubt).apply(
+                    to: &settings, epoch: epoch, at: wallClock)
+                : settings.leavePrimary(to: target.name, at: wallClock)
+        }
         guard isAccepted else { return }
         ownStep = settings.failover.primary
         note("a person wants \(target.name)\(isForced ? " at once" : "")")
+    }
+
+    // MARK: - What an operator decides
+
+    /// The last member is upgraded, and a person uses what that allows.
+    private func upgrade() {
+        settings.featureLevel = .five
+        let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
+        let maxPerHour = draw(1...3)
+        commit(by: "ann") { settings in
+            (settings.failover.policy.detectSeconds, settings.failover.policy.maxPerHour) = (detectSeconds, maxPerHour)
+            for (var server, zone) in zip(settings.failover.servers, zones) {
+                server.zone = zone
+                settings.register(server, at: wallClock)
+            }
+            return true
+        }
+    }
+
+    private func beginMaintenance() {
+        guard !isHealed else { return }
+        later(draw(5_000_000...40_000_000)) { $0.beginMaintenance() }
+        guard hasLeader, settings.featureLevel >= .five else { return }
+        let name = chance(50) ? "" : servers[Int.random(in: servers.indices, using: &random)].name
+        let maintenance = Maintenance(
+            server: name, since: wallClock, until: wallClock + draw(1_000_000...20_000_000) / wallSecond, reason: "work",
+            epoch: settings.failover.maintenance(of: name, at: wallClock)?.epoch ?? makeView().completeEpoch)
+        note("\(maintenance.subject) is in maintenance until \(Double(maintenance.until * wallSecond) / 1e6)")
+        totals.maintenances += 1
+        commit(by: "ann") { settings in
+            settings.failover.begin(maintenance)
+            return true
+        }
+    }
+
+    /// The primary is cut off, and a person makes a replica writable and asks Kingbus to adopt it.
+    private func promoteByHand(insteadOf primary: SimulatedServer) {
+        let replicas = servers.filter { $0 !== primary && $0.answers && settings.failover[$0.name]?.standing == .member }
+        guard primary.isReachable, let server = replicas.randomElement(using: &random) else { return }
+        note("\(primary.name) is cut off, and \(server.name) is to be promoted by hand")
+        primary.isReachable = false
+        later(draw(3_000_000...15_000_000)) { _ in primary.isReachable = true }
+        // The person may not wait for the replica to have everything.
+        if chance(30) { server.isReplicating = false }
+        later(draw(0...500_000)) { simulation in
+            guard server.isRunning, simulation.isReplica(server.name) else { return }
+            server.isReplicating = false
+            server.setWritable(true)
+            simulation.later(simulation.draw(600_000...3_000_000)) { $0.adopt(server) }
+            simulation.later(simulation.draw(8_000_000...15_000_000)) {
+                // If it was not adopted, or is not opened, the person gives up.
+                if $0.settings.failover.openPrimary?.name != server.name, !server.isReadOnly, !server.waitsForACK {
+                    server.setWritable(false)
+                }
+            }
+        }
+    }
+
+    private func adopt(_ server: SimulatedServer) {
+        var view = makeView()
+        if sabotage == .adoptsIncomplete { view.required = GTIDSet() }
+        guard hasLeader, let registered = settings.failover[server.name], let adoption = try? Adoption(of: registered, view),
+            commit(by: "ann", { adoption.apply(to: &$0, required: view.required, at: wallClock) })
+        else { return }
+        note("a person has \(server.name) adopted")
+        totals.adoptions += 1
+        ownStep = settings.failover.primary
+        if !executed.isSubset(of: server.executed) { fail("\(server.name) is adopted, and lacks \(executed.subtracting(server.executed))") }
     }
 
     private func heal() {

@@ -18,6 +18,8 @@ struct FailoverSimulationTests {
             totals.reported += simulation.totals.reported
             totals.kills += simulation.totals.kills
             totals.undone += simulation.totals.undone
+            totals.adoptions += simulation.totals.adoptions
+            totals.maintenances += simulation.totals.maintenances
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
             if let violation {
                 Issue.record("KINGBUS_SEED=\(seed): \(violation)\n\(simulation.text.suffix(60).joined(separator: "\n"))")
@@ -27,6 +29,7 @@ struct FailoverSimulationTests {
         print(
             "\(totals.changes) changes of the primary, \(totals.kills) killed servers, \(totals.undone) undone, \(totals.reported) commits reported"
         )
+        print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances")
     }
 
     @Test(arguments: FailoverSabotage.allCases)

@@ -1,0 +1,92 @@
+import Common
+import MySQLClient
+
+@testable import NodeFailover
+
+/// What the settings, maintenance, zones and the history promise, checked against each action and entry of a simulated leader.
+struct ControlRules {
+    /// The log's settings. Those of ``view`` may be falsified.
+    let settings: FailoverSettings
+    let now: UInt64
+    /// The time since the primary's last answer.
+    let quietSeconds: Double
+    let automaticChanges: [UInt64]
+    /// Whether Kingbus has opened the present primary for writes.
+    let isOpened: Bool
+    let view: FailoverDecision.View
+
+    private func isInMaintenance(_ name: String) -> Bool { settings.maintenance.contains { $0.server == name && now < $0.until } }
+
+    /// - Returns: nil if the action is allowed.
+    func violation(in action: FailoverDecision.Action) -> String? {
+        guard let primary = settings.primary else { return nil }
+        let isFinishing = settings.maintenance.contains { $0.server.isEmpty && $0.epoch < primary.epoch }
+        switch action {
+        case .perform(let task, let name):
+            if isInMaintenance(name), primary.step != .leaving || primary.server != name {
+                return "\(name) is in maintenance: \(task.name)"
+            }
+            return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
+        case .change(.close(let cause, _, _)) where cause.isAutomatic:
+            if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
+            if cause == .silence, quietSeconds < Double(settings.policy.detectSeconds) {
+                return "the primary is replaced after \(quietSeconds) s"
+            }
+            let count = automaticChanges.count { $0 + 3600 > now }
+            return count >= settings.policy.maxPerHour ? "the primary is replaced after \(count) changes within an hour" : nil
+        case .change(.choose(let name)):
+            return isInMaintenance(name) ? "\(name) is chosen in maintenance" : primary.step == .closed ? zoneViolation(name, primary) : nil
+        case .wait(for: "the end of the maintenance"):
+            let isClosed = !isOpened && view.facts[primary.server]?.isYetToBeOpened == true
+            return isFinishing && isClosed ? "a new primary stays closed because of maintenance" : nil
+        default: return nil
+        }
+    }
+
+    /// Compares the chosen server with those in the zone that have no drawback.
+    private func zoneViolation(_ name: String, _ primary: PrimaryStep) -> String? {
+        guard let zone = settings[primary.former]?.zone, !zone.isEmpty, settings[name]?.zone != zone, name != primary.target else {
+            return nil
+        }
+        let decision = FailoverDecision(view)
+        let better = decision.candidates(besides: view.failed).first {
+            settings[$0]?.zone == zone && view.facts[$0]?.executed == view.log && decision.twin(of: $0) == nil
+        }
+        return better.map { "\(name) is chosen, although \($0) is in the zone \(zone)" }
+    }
+
+    /// - Returns: nil if all members can read the entry, and its history has the step that it makes.
+    static func violation(inEntry new: ClusterSettings, after old: ClusterSettings) -> String? {
+        do { try new.checkLevel() } catch { return "\(error)" }
+        guard new.featureLevel >= .five, let step = new.failover.primary, let last = old.failover.primary else { return nil }
+        let kinds = new.history.events.filter { $0.number > old.history.lastNumber }.map(\.kind)
+        let (closings, promotions) = (kinds.count { $0 == .closed }, kinds.count { $0 == .promoted })
+        let isComplete = closings == step.epoch - last.epoch && promotions == (last.step == .chosen && step.step == .open ? 1 : 0)
+        return isComplete ? nil : "the history has \(kinds.map(\.rawValue)) for the step from \(last.step) to \(step.step)"
+    }
+}
+
+extension FailoverSabotage {
+    /// Hides from the leader what a person has decided.
+    func falsify(_ view: inout FailoverDecision.View) {
+        switch self {
+        case .ignoresClusterMaintenance: view.settings.endMaintenance { [now = view.now] in $0.server.isEmpty && now < $0.until }
+        case .ignoresServerMaintenance: view.settings.endMaintenance { [now = view.now] in !$0.server.isEmpty && now < $0.until }
+        case .stopsChangeInMaintenance, .keepsMaintenance:
+            for var maintenance in view.settings.maintenance {
+                if self == .keepsMaintenance { maintenance.until = .max } else { maintenance.epoch = .max }
+                view.settings.begin(maintenance)
+            }
+        case .ignoresZones:
+            var settings = ClusterSettings(segmentSize: 0)
+            settings.failover = view.settings
+            for var server in view.settings.servers {
+                server.zone = ""
+                settings.register(server, at: 0)
+            }
+            view.settings = settings.failover
+        case .ignoresHourlyLimit: view.settings.policy.maxPerHour = 60
+        default: break
+        }
+    }
+}
