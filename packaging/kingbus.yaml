@@ -31,5 +31,8 @@ data-dir: /var/lib/kingbus
 #admin-tls-key: /etc/kingbus/n1.key
 #admin-token-file: /etc/kingbus/token
 
+# A program that the leader runs before and after each change of the MySQL primary. Set it on all nodes.
+#failover-hook: /usr/local/bin/kingbus-hook
+
 # One JSON object for each log line.
 #log-format: json

@@ -64,10 +64,13 @@ final class FailoverServers: Sendable {
     /// - Parameters:
     ///   - release: of all servers; 8.0 or newer.
     ///   - options: more options for each server.
+    ///   - firstOptions: more options for db1.
+    ///   - nodeFlags: more options for each node.
     ///   - lastStep: the leader ends its process as soon as it has committed this step.
     ///   - isRegistered: whether the servers are registered with the cluster. If not, db1 is its upstream, and the others are replicas.
     static func start(
-        count: Int = 2, release: MySQLRelease = .default, options: [String] = [], lastStep: String? = nil, isRegistered: Bool = true
+        count: Int = 2, release: MySQLRelease = .default, options: [String] = [], firstOptions: [String] = [], nodeFlags: [String] = [],
+        lastStep: String? = nil, isRegistered: Bool = true
     ) async throws -> FailoverServers {
         let options =
             [
@@ -76,22 +79,24 @@ final class FailoverServers: Sendable {
             ] + options
         let servers = try await withThrowingTaskGroup(of: (String, MySQLServer).self) { group in
             for name in (1...count).map({ "db\($0)" }) {
+                let options = options + (name == "db1" ? firstOptions : [])
                 group.addTask { (name, try await MySQLServer.start(name, release: release, options: options)) }
             }
             return try await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
-        let started = try FailoverServers(servers, lastStep)
+        let started = try FailoverServers(servers, nodeFlags, lastStep)
         try await started.setUp()
         if isRegistered { try await started.register() }
         return started
     }
 
-    private init(_ servers: [String: MySQLServer], _ lastStep: String?) throws {
+    private init(_ servers: [String: MySQLServer], _ nodeFlags: [String], _ lastStep: String?) throws {
         self.servers = servers
         links = try servers.mapValues { try ServerLink(to: $0.port) }
         folder = try TemporaryFolder("failover")
         cluster = try NodeCluster(
-            upstreamPort: links["db1"]?.port, as: Self.account, environment: { _ in ["KINGBUS_TEST_LAST_STEP": lastStep] })
+            upstreamPort: links["db1"]?.port, as: Self.account, flags: nodeFlags, environment: { _ in ["KINGBUS_TEST_LAST_STEP": lastStep] }
+        )
     }
 
     private func setUp() async throws {

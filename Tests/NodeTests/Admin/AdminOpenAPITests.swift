@@ -32,6 +32,7 @@ import Testing
                     "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
                     "post /v1/upstream/start", "post /v1/upstream/stop", "post /v1/upstream/switch", "post /v1/users", "put /v1/failover",
                     "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",
+                    "get /v1/servers/{name}/errant", "post /v1/servers/{name}/errant", "post /v1/servers/{name}/adopt",
                     "get /v1/failover/settings", "put /v1/failover/settings", "get /v1/maintenance", "put /v1/maintenance",
                     "delete /v1/maintenance", "get /v1/history",
                 ].sorted())
@@ -46,12 +47,13 @@ import Testing
     @Test(arguments: [
         "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention",
         "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
+        "/v1/servers/{name}/errant",
     ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()
         let operation = try #require((document["paths"] as? [String: Object])?[path]?["get"] as? Object)
         let responses = try #require(operation["responses"] as? [String: Object])
-        for (response, path) in [("200", path.replacing("{index}", with: "42")), ("default", "/nowhere")] {
+        for (response, path) in [("200", path.replacing("{index}", with: "42").replacing("{name}", with: "db2")), ("default", "/nowhere")] {
             let content = try #require(responses[response]?["content"] as? [String: Object])
             let text = try await AdminFixture().ask(.get, path).text
             let problems = mismatch(

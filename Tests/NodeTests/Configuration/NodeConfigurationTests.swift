@@ -100,6 +100,8 @@ import Testing
         ["--server-id", "0"], ["--heartbeat-interval", "600ms"], ["--heartbeat-interval", "0ms"], ["--log-level", "loud"],
         ["--mysql-tls-cert", "a.pem"], ["--admin-listen", "0.0.0.0:8707"], ["--replica-user", ""], ["--name", ""],
         ["--leader-priority", "101"],
+        ["--failover-hook", "/nonexistent"],
+        ["--failover-hook", "/bin"],
         ["--mysql-listen", "0.0.0.0:3307", "--replica-user", "repl"],
     ])
     func `the error for a wrong value names its option`(arguments: [String]) {

@@ -1,0 +1,268 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// Hooks, scheduled events, errant transactions, adoption, and a primary that cannot commit, with real MySQL servers.
+    @Suite("Operator actions", .serialized) struct OperatorActions {
+        private static let events = """
+            SELECT EVENT_NAME, DEFINER, STATUS = 'ENABLED', SQL_MODE, TIME_ZONE, CHARACTER_SET_CLIENT, COLLATION_CONNECTION
+            FROM information_schema.EVENTS ORDER BY 1
+            """
+
+        @Test("a hook follows each change, events move with the primary, errant GTIDs are covered, and a promoted server is adopted")
+        func ordinary() async throws {
+            let hook = try RecordingHook()
+            let servers = try await FailoverServers.start(nodeFlags: hook.flags)
+            let (db1, db2) = (servers["db1"], servers["db2"])
+            try await db1.execute(
+                """
+                CREATE USER 'a@b'; CREATE EVENT safe.off ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1;
+                SET NAMES latin1, sql_mode = 'ANSI_QUOTES', time_zone = '+02:00';
+                CREATE DEFINER = 'a@b' EVENT safe.`da``ily` ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1
+                """)
+            let events = try await db1.query(Self.events)
+
+            try hook.next("before-change", runs: "echo not today; exit 4")
+            try hook.next("failed", runs: "exit 5")
+            try await servers.expectRefusal("failover", "--to", "db2", because: "given up")
+            #expect(try await hook.wait(for: "failed").to == "db2")
+            try await servers.waitForAlert("hook_failed", "exit code 5")
+            #expect(try await servers.cluster.control("history").contains("exit code 4: not today"))
+
+            // The leader dies during a hook, and the next one runs it again.
+            try hook.next("promoted", runs: RecordingHook.hanging)
+            try await servers.change(to: "db2")
+            let closed = try await hook.wait(for: "closed")
+            #expect(closed.from == "db1" && closed.planned)
+            try await hook.wait(for: "promoted")
+            try await servers.replaceLeader()
+            let promoted = try await hook.wait(for: "promoted", count: 2)
+            #expect(promoted.to == "db2" && promoted.toAddress == "127.0.0.1:\(servers.link(to: "db2").port)" && promoted.epoch == 2)
+            #expect(try await hook.wait(for: "rejoined").server == "db1")
+
+            let alert = try await servers.waitForAlert("events_disabled", "safe.da`ily")
+            #expect(!alert.message.contains("safe.off"))
+            for step in Hint(alert.message, alert.hint).steps {
+                if case .sql(let sql, on: .primary) = step { try await db2.execute(sql) }
+            }
+            try await servers.cluster.control("failover", "settings", "--enable-events")
+            try await eventually("the event to be enabled") { try await db2.query(Self.events)[0][2] == "1" }
+            #expect(try await db2.query(Self.events) == events)
+
+            try await Self.writeErrantRow(at: "db1", servers)
+            #expect(try await hook.wait(for: "held").server == "db1")
+            let errant = try await servers.cluster.control("servers", "errant", "db1")
+            #expect(errant.contains(/no +FLUSH PRIVILEGES/) && errant.contains(/yes +rows of safe.t/), "\(errant)")
+            try await servers.expectRefusal("servers", "errant", "db1", "--cover", because: "changed rows or tables")
+            try await servers.expectRefusal("servers", "adopt", "db1", because: "not promoted by hand")
+            try await servers.cluster.control("servers", "errant", "db1", "--cover", "--force")
+            try await servers.settle()
+            #expect(try await db2.value("SELECT COUNT(*) FROM safe.t") == "0")
+
+            try await db1.waitToApply(try await db2.executedGTIDSet())
+            try await db1.execute("STOP REPLICA; SET GLOBAL read_only = OFF; INSERT INTO safe.t VALUES (1, 0)")
+            #expect(try await servers.cluster.control("servers", "adopt", "db1") == "db1 is the primary\n")
+            #expect(try await servers.settle() == "db1")
+            try await db2.waitToApply(try await db1.executedGTIDSet())
+            #expect(try await db2.query("SELECT id FROM safe.t") == [["1"]])
+            #expect(try hook.calls("closed").last?.cause == "adoption")
+        }
+
+        private static func writeErrantRow(at name: String, _ servers: FailoverServers) async throws {
+            try await servers[name].execute(
+                """
+                SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (-1, 0); SET GLOBAL super_read_only = ON; FLUSH PRIVILEGES
+                """)
+            try await servers.waitToHold(name, because: "servers errant \(name)")
+        }
+
+        @Test(
+            "a primary with a full disk for its binlog is replaced and nothing is lost; one that waits for the cluster or a lock stays",
+            .enabled("needs to mount a file system, as root may outside most containers") { await SmallDisk.isPermitted() })
+        func fullDisk() async throws {
+            let folder = try TemporaryFolder("binlog")
+            let disk = try await SmallDisk(on: folder.path, bytes: 8 << 20)
+            let servers = try await FailoverServers.start(firstOptions: ["--log-bin=\(disk.path)/binlog"])
+            let db1 = servers["db1"]
+            try await servers.cluster.control("failover", "settings", "--stuck-after", "5s")
+
+            // The second commit waits behind the first, which has lost its client.
+            try await servers.cluster.control("upstream", "stop")
+            try await servers.cluster.waitForLeader().waitToReport("no upstream") { $0.upstream.state == "stopped" }
+            for id in [-1, -2] { _ = try? await db1.query("INSERT INTO safe.t VALUES (\(id), 0)", within: .seconds(1)) }
+            let waiting = try await db1.value("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'")
+            try await db1.execute("KILL \(waiting)")
+            try await servers.waitForAlert("primary_stuck", "a commit has not ended", forSeconds: 9)
+            try await servers.cluster.control("upstream", "start")
+            if isLongRun {
+                async let lock: Void = db1.execute("FLUSH TABLES WITH READ LOCK; DO SLEEP(14)")
+                try await servers.waitForAlert("primary_stuck", "a global read lock")
+                async let write: Void = db1.execute("INSERT INTO safe.t VALUES (-3, 0)")
+                _ = try await (lock, write)
+            }
+            #expect(try await servers.report().primary.epoch == 1)
+
+            let clients = FailoverClients(of: servers)
+            try await clients.write {
+                try await clients.nextCommit(after: .now)
+                _ = try await Command.run("/bin/dd", ["if=/dev/zero", "of=\(disk.path)/filler", "bs=4096"])
+                if isLongRun {
+                    try await servers.cluster.control("failover", "auto", "off")
+                    try await servers.waitForAlert("primary_stuck", "none waits for the cluster")
+                    try await servers.replaceLeader()
+                    try await servers.cluster.control("failover", "auto", "on")
+                }
+                try await servers.waitForPrimary(otherThan: "db1")
+                try await clients.nextCommit(after: .now, notAt: "db1")
+            }
+            #expect(try await servers.cluster.control("history").contains("db1 is closed: it cannot commit"))
+            try await eventually("MySQL to abort, because the fence has ended the commit") { (try? await db1.query("SELECT 1")) == nil }
+            await db1.kill()
+            try disk.free("filler")
+            try await db1.start()
+            try await servers.expectAll(clients)
+        }
+
+        @Test(
+            "a hook delays an automatic failover by at most its time limit", .enabled(if: isLongRun),
+            arguments: [("sleep 600", true), ("yes", true), ("exit 1", false), ("sleep 20 &", false)])
+        func badHook(_ commands: String, usesItsTime: Bool) async throws {
+            let hook = try RecordingHook()
+            let servers = try await FailoverServers.start(nodeFlags: hook.flags)
+            for event in ["closed", "promoted"] { try hook.next(event, runs: commands) }
+            let clients = FailoverClients(of: servers)
+            try await clients.write {
+                let wait = try await PrimaryFault.killed.strike(servers, clients)
+                print("\(commands): \(wait)")
+                #expect(wait < Duration.seconds(usesItsTime ? 16 : 6).ifQuiet)
+                #expect(!usesItsTime || wait > .seconds(10))
+            }
+            try await hook.wait(for: "rejoined")
+            try await servers.expectAll(clients)
+        }
+
+        @Test("the next leader repeats a hook that has not ended, and gives up a change that had only begun", .enabled(if: isLongRun))
+        func leaderDiesInEachHook() async throws {
+            let hook = try RecordingHook()
+            let servers = try await FailoverServers.start(nodeFlags: hook.flags)
+            for event in ["before-change", "failed", "closed", "promoted", "rejoined", "held"] {
+                try hook.next(event, runs: RecordingHook.hanging)
+            }
+            func interrupt(_ event: String) async throws {
+                try await hook.wait(for: event)
+                try await servers.replaceLeader()
+                if event != "before-change" { try await hook.wait(for: event, count: 2) }
+            }
+            _ = try await servers.cluster.waitForLeader().change("POST", "/v1/failover", #"{"to":"db2"}"#)
+            for event in ["before-change", "failed"] { try await interrupt(event) }
+            await servers["db1"].kill()
+            for event in ["closed", "promoted"] { try await interrupt(event) }
+            try await servers["db1"].start()
+            try await interrupt("rejoined")
+            try await Self.writeErrantRow(at: "db1", servers)
+            try await interrupt("held")
+            #expect(try hook.calls("before-change").count == 1)
+        }
+
+        @Test(
+            "an adoption needs the whole log, and goes on if the leader dies", .enabled(if: isLongRun),
+            arguments: ["closed", "chosen", "open"])
+        func adoption(lastStep: String) async throws {
+            let servers = try await FailoverServers.start(lastStep: lastStep)
+            let (db1, db2) = (servers["db1"], servers["db2"])
+            try await db2.waitToApply(try await db1.executedGTIDSet())
+            try await db2.execute("STOP REPLICA SQL_THREAD")
+            try await db1.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await db2.execute("SET GLOBAL read_only = OFF; INSERT INTO safe.t VALUES (2, 0)")
+            try await servers.expectRefusal("servers", "adopt", "db2", because: "lacks transactions that were reported")
+            try await db2.execute("START REPLICA SQL_THREAD")
+            try await db2.waitToApply(try await db1.executedGTIDSet())
+            _ = try? await servers.cluster.waitForLeader().change("POST", "/v1/servers/db2/adopt", "{}")
+            try await eventually("a node to end after the step \(lastStep)") { servers.cluster.nodes.contains { !$0.isRunning } }
+            #expect(try await servers.waitForPrimary(otherThan: "db1") == "db2")
+            try await servers.restartNodes()
+            try await servers.settle()
+            try await db1.waitToApply(try await db2.executedGTIDSet())
+            #expect(try await db1.query("SELECT id FROM safe.t ORDER BY id") == [["1"], ["2"]])
+        }
+
+        @Test("many GTIDs are covered although the leader dies, and purged ones need --force", .enabled(if: isLongRun))
+        func manyErrant() async throws {
+            let servers = try await FailoverServers.start()
+            let (db1, db2) = (servers["db1"], servers["db2"])
+            // Otherwise Kingbus would cover them by itself.
+            try await servers.cluster.control("maintenance", "on", "db2", "--for", "1h", "--reason", "test")
+            try await db2.execute(String(repeating: "FLUSH PRIVILEGES;", count: 3000))
+            let before = try await db1.executedGTIDSet()
+            async let first = try? servers.cluster.control("servers", "errant", "db2", "--cover")
+            try await eventually("the first GTIDs to be covered") { try await db1.executedGTIDSet() != before }
+            try await servers.replaceLeader()
+            _ = await first
+            try await eventually("the others to be covered") {
+                (try? await servers.cluster.control("servers", "errant", "db2", "--cover")) != nil
+            }
+            #expect(try await db1.executedGTIDSet() == db2.executedGTIDSet())
+
+            try await db2.execute("FLUSH PRIVILEGES; FLUSH BINARY LOGS")
+            try await db2.execute("PURGE BINARY LOGS TO '\(try await db2.binlogEnd().file)'")
+            try await servers.cluster.control("maintenance", "off", "db2")
+            try await servers.waitToHold("db2", because: "--cover --force")
+            try await servers.expectRefusal("servers", "errant", "db2", "--cover", because: "cannot be read from its binary log")
+            try await servers.cluster.control("servers", "errant", "db2", "--cover", "--force")
+            try await servers.settle()
+            try await servers.change(to: "db2")
+            try await db2.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await db1.waitToApply(try await db2.executedGTIDSet())
+        }
+    }
+}
+
+extension FailoverServers {
+    fileprivate struct Alert: Decodable {
+        var code: String
+        var message: String
+        var hint: String
+    }
+
+    fileprivate func replaceLeader() async throws {
+        try await cluster.waitForLeader(otherThan: try await cluster.killLeader())
+        try await restartNodes()
+    }
+
+    /// Waits until the leader has an alert with this text in its message.
+    ///
+    /// - Parameter seconds: the least time that the message must name.
+    @discardableResult
+    fileprivate func waitForAlert(_ code: String, _ text: String, forSeconds seconds: Int = 0) async throws -> Alert {
+        struct Status: Decodable { var alerts: [Alert] }
+        var alerts: [Alert] = []
+        func isWanted(_ alert: Alert) -> Bool {
+            alert.code == code && alert.message.contains(text)
+                && alert.message.firstMatch(of: /for (\d+) s/).flatMap { Int($0.1) } ?? 0 >= seconds
+        }
+        do {
+            try await eventually("the alert \(code) with '\(text)'") {
+                alerts = try JSONDecoder().decode(Status.self, from: try await cluster.waitForLeader().get("/v1/status").body).alerts
+                return alerts.contains(where: isWanted)
+            }
+        } catch { throw CommandFailed(description: "\(error); the last ones were \(alerts); \(cluster.logs)") }
+        return try #require(alerts.first(where: isWanted))
+    }
+
+    /// Runs kingbus-ctl until it fails with this text. On a busy machine, another refusal may come first.
+    fileprivate func expectRefusal(_ arguments: String..., because text: String) async throws {
+        let addresses = cluster.running.map(\.adminURL).joined(separator: ",")
+        var errors = ""
+        do {
+            try await eventually("a refusal with '\(text)'") {
+                do {
+                    try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses])
+                    Issue.record("\(arguments) has succeeded")
+                    return true
+                } catch { errors = "\(error)" }
+                return errors.contains(text)
+            }
+        } catch { throw CommandFailed(description: "\(error); the last one was \(errors)") }
+    }
+}

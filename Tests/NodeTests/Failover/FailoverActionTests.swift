@@ -1,0 +1,171 @@
+import ClusterAPI
+import Common
+import MySQLClient
+import NIOCore
+import NodeAdmin
+import Testing
+
+@testable import NodeFailover
+@testable import kingbus_node
+
+/// A primary that cannot commit, scheduled events, adoption, and covered GTIDs.
+@Suite struct FailoverActionTests {
+    private typealias View = FailoverDecision.View
+
+    // MARK: - A primary that cannot commit
+
+    /// - Parameter answer: changes the primary's answer in each second.
+    private func overview(
+        seconds: Int64, _ change: (inout ClusterSettings) -> Void = { _ in }, doubt: String? = nil,
+        answer: (inout ObservedServer, _ second: Int64) -> Void = { facts, _ in facts.slowCommits = [7] }
+    ) -> ServerOverview {
+        ServerSamples.overview(
+            { settings in
+                (settings.failover.isAutomatic, settings.failover.policy.stuckSeconds) = (true, 8)
+                change(&settings)
+            },
+            seen: { view in
+                view.doubt = doubt
+                var progress = ServerProgress()
+                for second in 0...seconds {
+                    var facts = ServerSamples.facts("db1")
+                    answer(&facts, second)
+                    progress.take(facts, required: view.required, at: .uptimeNanoseconds(0) + .seconds(second))
+                }
+                view.progress["db1"] = progress
+            })
+    }
+
+    @Test func `a primary whose commits wait for its disk is an alert, and is replaced after the time that is set`() {
+        #expect(overview(seconds: 4).alerts == [])
+        #expect(
+            overview(seconds: 7).alerts.map { "\($0.code): \($0.hint)" } == ["primary_stuck: Kingbus replaces it when this has lasted 8 s."]
+        )
+        #expect(overview(seconds: 7).decision.next == .wait(for: ""))
+        #expect(overview(seconds: 8).decision.next == .change(.close(.stuck)))
+    }
+
+    @Test func `it stays without that setting, without automatic failover, and if commits could be lost`() {
+        let kept = [
+            ("--stuck-after", overview(seconds: 60) { $0.failover.policy.stuckSeconds = nil }),
+            ("automatic failover is off", overview(seconds: 60) { $0.failover.isAutomatic = false }),
+            ("can be lost", overview(seconds: 60, doubt: "d")),
+        ]
+        for (hint, overview) in kept {
+            #expect(overview.decision.next == .wait(for: ""))
+            #expect(overview.alerts.first?.hint.contains(hint) == true, "\(overview.alerts)")
+        }
+    }
+
+    @Test func `the time begins again if a commit ends, or one waits for the cluster`() {
+        let answers: [(inout ObservedServer, Int64) -> Void] = [
+            { $0.slowCommits = [UInt64($1 / 5)] },
+            { $0.slowCommits = $1 == 5 ? [] : [7] },
+            { ($0.slowCommits, $0.executed) = ([7], ServerSamples.set("db1:1-\(5 + $1 / 5)")) },
+            { facts, _ in (facts.owned, facts.isLocked) = (ServerSamples.set("db1:11"), true) },
+        ]
+        for answer in answers { #expect(overview(seconds: 12, answer: answer).decision.next == .wait(for: "")) }
+    }
+
+    // MARK: - Scheduled events
+
+    private static func names(_ letters: String) -> [ScheduledEvents.Name] { letters.map { .init(database: "d", name: "\($0)") } }
+
+    /// db2 has replaced db1, at which the events a and b were enabled.
+    private func events(enabled: String, disabled: String, enables: Bool = false, seen: (inout View) -> Void = { _ in }) -> ServerOverview {
+        ServerSamples.overview(
+            { settings in
+                settings.failover.scheduledEvents = ScheduledEvents(Self.names("ab"), epoch: 1)
+                settings.failover.policy.enablesEvents = enables
+                ServerSamples.replace(&settings)
+                _ = settings.unregister("db1")
+            },
+            seen: { view in
+                ServerSamples.replaced(&view)
+                var events = ServerEvents()
+                (events.enabled, events.disabledByReplication) = (Set(Self.names(enabled)), Set(Self.names(disabled)))
+                view.facts["db2"]!.events = events
+                seen(&view)
+            })
+    }
+
+    @Test func `only events that were enabled at the former primary are named, or enabled`() {
+        let overview = events(enabled: "", disabled: "abc")
+        #expect(overview.decision.next == .wait(for: ""))
+        #expect(overview.alerts.map(\.code) == ["events_disabled"] && overview.alerts[0].message.hasSuffix(": d.a, d.b"))
+        #expect(events(enabled: "", disabled: "abc", enables: true).decision.next == .perform(.enableEvents(Self.names("ab")), on: "db2"))
+        #expect(events(enabled: "", disabled: "abc", enables: true) { $0.areEventsResting = true }.decision.next == .wait(for: ""))
+    }
+
+    @Test func `the log keeps a stopped event until it is enabled, disabled or dropped`() {
+        func list(_ letters: String, _ epoch: UInt64) -> FailoverDecision.Action {
+            .change(.events(ScheduledEvents(Self.names(letters), epoch: epoch)))
+        }
+        #expect(events(enabled: "x", disabled: "bc").decision.next == list("bx", 1))
+        #expect(events(enabled: "a", disabled: "c").decision.next == list("a", 2))
+        #expect(events(enabled: "a", disabled: "c") { $0.featureLevel = .four }.decision.next == .wait(for: ""))
+    }
+
+    @Test func `an event for which the log has no room is named, and not enabled`() {
+        let all = (1000..<3000).map { ScheduledEvents.Name(database: "d", name: "e\($0)") }
+        let overview = events(enabled: "", disabled: "", enables: true) { view in
+            view.settings.scheduledEvents = ScheduledEvents(all, epoch: 1)
+            view.facts["db2"]!.events!.disabledByReplication = [all[1999]]
+        }
+        #expect(overview.decision.stoppedEvents == [all[1999]] && overview.decision.next == .wait(for: ""))
+    }
+
+    // MARK: - Adoption
+
+    /// A person has promoted db2, and written there.
+    private func adoption(_ change: (inout View) -> Void = { _ in }) throws(Adoption.Refusal) -> Adoption {
+        var view = ServerSamples.overview().view
+        (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.channels) = (false, [])
+        view.facts["db2"]!.executed = ServerSamples.set("db1:1-10,db2:1")
+        change(&view)
+        return try Adoption(of: view.settings["db2"]!, view)
+    }
+
+    @Test func `a server is adopted only if it was promoted, and has the whole log`() {
+        #expect(throws: Adoption.Refusal.notPromoted) { try adoption { $0.facts["db2"]!.isReadOnly = true } }
+        #expect(throws: Adoption.Refusal.lacks(ServerSamples.set("db1:11"))) {
+            try adoption { $0.required = ServerSamples.set("db1:1-11") }
+        }
+        #expect(throws: Adoption.Refusal.unsuitable("it does not answer")) { try adoption { $0.facts["db2"] = nil } }
+        #expect(throws: Adoption.Refusal.unsuitable("it is in maintenance")) {
+            try adoption { $0.settings.begin(Maintenance(server: "db2", since: 0, until: 20_000, reason: "r")) }
+        }
+    }
+
+    @Test func `the old primary stays open if it has committed more since the check`() throws {
+        let adoption = try adoption { $0.doubt = "d" }
+        var settings = ServerSamples.settings()
+        let results = ["db1:1-11", "db1:1-10"].map { adoption.apply(to: &settings, required: ServerSamples.set($0), at: 1) }
+        #expect(results == [false, true])
+        #expect(settings.failover.primary?.target == "db2" && settings.failover["db1"]?.reason == "d")
+    }
+
+    // MARK: - Covered GTIDs
+
+    @Test func `covering lets a server go that was held for these transactions, and no other one`() {
+        let purged = SurplusExamination(ServerSamples.set("db2:1"), executed: GTIDSet()).reasonToKeep(doubt: nil) ?? ""
+        for (reason, standing) in [(purged, RegisteredServer.Standing.fenced), ("it has skipped transactions", .held)] {
+            let overview = ServerSamples.overview({ _ = $0.setStanding(.held, of: "db2", reason: reason) })
+            #expect(overview.alerts[0].hint.contains("servers errant db2") == (standing == .fenced))
+            var settings = ServerSamples.settings { _ = $0.setStanding(.held, of: "db2", reason: reason) }
+            settings.noteCover(of: ServerSamples.set("db2:1"), at: "db2", isForced: true, releases: true)
+            #expect(settings.failover["db2"]?.standing == standing)
+        }
+    }
+
+    @Test func `nothing is covered for a server that accepts writes or is being undone, or without a primary`() {
+        func refusal(_ overview: ServerOverview) -> String? {
+            do { _ = try overview.primaryToCover(for: overview.settings["db2"]!) } catch { return error.code }
+            return nil
+        }
+        #expect(refusal(ServerSamples.overview()) == nil)
+        #expect(refusal(ServerSamples.overview(seen: { $0.facts["db2"]!.isReadOnly = false })) == "server_writable")
+        #expect(refusal(ServerSamples.overview({ _ = $0.setStanding(.undoing, of: "db2") })) == "change_in_progress")
+        #expect(refusal(ServerSamples.overview(seen: { $0.isPulling = false })) == "no_primary")
+    }
+}

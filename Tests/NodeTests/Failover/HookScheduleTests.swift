@@ -1,0 +1,161 @@
+import ClusterAPI
+import Common
+import MySQLClient
+import NIOCore
+import Testing
+
+@testable import NodeFailover
+@testable import kingbus_node
+
+/// When a leader runs its hook, and what waits for it.
+@Suite struct HookScheduleTests {
+    /// A leader and its log.
+    private struct Leader {
+        var settings = ServerSamples.settings()
+        var schedule: HookSchedule
+        var now = NIODeadline.uptimeNanoseconds(0)
+
+        init(hasHook: Bool = true, level: FeatureLevel = .five) {
+            schedule = HookSchedule(hasHook: hasHook)
+            settings.featureLevel = level
+            _ = view()
+        }
+
+        mutating func commit(_ change: (inout ClusterSettings) -> Bool) {
+            let old = settings
+            let fits = change(&settings)
+            #expect(fits)
+            settings.recordChanges(since: old, at: 9_000_000, by: "")
+            _ = view()
+        }
+
+        mutating func view(stepAge: Double = 0) -> FailoverDecision.View {
+            var view = ServerSamples.overview().view
+            (view.settings, view.isOwnStep, view.stepAge) = (settings.failover, true, stepAge)
+            view.facts["db2"]!.channels = []
+            schedule.complete(&view, settings, at: now)
+            return view
+        }
+
+        mutating func next(stepAge: Double = 0) -> FailoverDecision.Action { FailoverDecision(view(stepAge: stepAge)).next }
+
+        var wanted: [String] { schedule.wanted.map(\.name) }
+
+        mutating func end(_ name: String, failure: String? = nil) throws {
+            schedule.ended(try #require(schedule.wanted.first { $0.name == name }), failure: failure, at: now)
+            record()
+        }
+
+        mutating func record() {
+            let schedule = schedule
+            commit { schedule.record(in: &$0, at: 1) || true }
+        }
+
+        /// Another node leads.
+        mutating func change() {
+            schedule = HookSchedule(hasHook: true)
+            record()
+        }
+
+        mutating func choose() {
+            commit { $0.closePrimary(of: 1, because: .silence, at: 1) }
+            commit { $0.choosePrimary("db2", of: 2, at: 1) }
+        }
+
+        var alerts: [String] {
+            var overview = ServerSamples.overview()
+            overview.history = settings.history
+            return overview.alerts.map { "\($0.code): \($0.message)" }
+        }
+    }
+
+    @Test func `the time of a planned change begins when its hook has ended`() throws {
+        var leader = Leader()
+        leader.commit { $0.leavePrimary(to: "db2", at: 1) }
+        #expect(leader.next(stepAge: 9) == .wait(for: "the hook before-change"))
+        #expect(leader.schedule.wanted.first?.input.contains(#""planned":true"#) == true)
+        try leader.end("before-change")
+        #expect(leader.next(stepAge: 9) == .perform(.makeReadOnly, on: "db1"))
+        leader.now = leader.now + .seconds(5)
+        #expect(leader.next(stepAge: 14) == .change(.keep))
+    }
+
+    @Test func `a failure of that hook gives the change up, and the next change asks again`() throws {
+        var leader = Leader()
+        leader.commit { $0.leavePrimary(to: "db2", at: 1) }
+        try leader.end("before-change", failure: "ended with exit code 1")
+        #expect(leader.settings.failover.primary?.step == .open && leader.wanted == ["failed"])
+        #expect(leader.settings.history.events.last?.message.hasSuffix("has cancelled the change: it ended with exit code 1") == true)
+        leader.commit { $0.leavePrimary(to: "db2", at: 1) }
+        #expect(leader.wanted == ["before-change", "failed"])
+    }
+
+    @Test(arguments: [FeatureLevel.four, .five])
+    func `the next primary is opened after the hook for the closed one, also if that fails`(_ level: FeatureLevel) throws {
+        var leader = Leader(level: level)
+        leader.choose()
+        leader.change()
+        #expect(leader.next() == .wait(for: "the hook closed"))
+        #expect(
+            leader.schedule.wanted.map(\.input) == [
+                #"{"cause":"silence","epoch":2,"event":"closed","from":"db1","from_address":"db1:3306","#
+                    + #""message":"db1 is closed: it no longer answers","planned":false,"server":"db1","server_address":"db1:3306","#
+                    + #""to":null,"to_address":null}"# + "\n"
+            ])
+        try leader.end("closed", failure: "was ended after 10 seconds")
+        #expect(leader.next() == .change(.open("db2")) && leader.alerts == [])
+        leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
+        #expect(leader.wanted == ["promoted"])
+        try leader.end("promoted")
+        #expect(leader.wanted == [])
+    }
+
+    @Test func `the next leader repeats only the calls that have not ended`() throws {
+        var leader = Leader()
+        leader.choose()
+        try leader.end("closed")
+        leader.change()
+        #expect(leader.next() == .change(.open("db2")))
+        leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
+        leader.commit { $0.setStanding(.held, of: "db1", reason: "r") }
+        leader.change()
+        #expect(leader.wanted == ["promoted"])
+        try leader.end("promoted")
+        leader.change()
+        #expect(leader.wanted == ["held"])
+        // A failover does not wait for it.
+        leader.commit { $0.closePrimary(of: 2, because: .request, at: 1) }
+        #expect(leader.wanted == ["closed", "held"] && leader.schedule.wanted[0].input.contains(#""planned":false"#))
+    }
+
+    @Test func `without a hook nothing waits, and a later leader runs nothing for these events`() {
+        var leader = Leader(hasHook: false)
+        leader.choose()
+        #expect(leader.next() == .change(.open("db2")))
+        leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
+        var late = leader
+        leader.record()
+        #expect(leader.settings.history.awaitingHook == [])
+        // The leader has died before that. The closed server must not be powered off now.
+        late.change()
+        #expect(late.wanted == ["promoted"] && late.settings.history.awaitingHook.map(\.kind) == [.promoted])
+    }
+
+    @Test func `a failure is an alert until the same event succeeds`() throws {
+        var leader = Leader()
+        func giveUp(failure: String?) throws {
+            leader.commit { $0.leavePrimary(to: "", at: 1) }
+            leader.commit { $0.keepPrimary(at: 1) }
+            try leader.end("failed", failure: failure)
+        }
+        try giveUp(failure: "ended with exit code 2")
+        leader.commit { $0.setStanding(.held, of: "db3", reason: "r") }
+        try leader.end("held")
+        #expect(leader.alerts == ["hook_failed: the hook failed for db1 at 1970-01-01T02:30:00Z ended with exit code 2"])
+        var later = ServerSamples.overview(seen: { $0.now = 9000 + 3600 })
+        later.history = leader.settings.history
+        #expect(later.alerts == [])
+        try giveUp(failure: nil)
+        #expect(leader.alerts == [])
+    }
+}
