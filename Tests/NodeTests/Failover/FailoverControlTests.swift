@@ -66,7 +66,8 @@ import Testing
             _ = settings.openPrimary("db1", of: epoch + 1, at: 1)
         }
         #expect(!settings.failover.mayChangeAutomatically(at: 11_600) && settings.failover.mayChangeAutomatically(at: 11_601))
-        #expect(Self.overview({ [settings] in $0 = settings }).alerts.map(\.hint).first?.hasPrefix("This ends in 27 min.") == true)
+        let alerts = Self.overview { (state: inout ClusterSettings) in state = settings }.alerts
+        #expect(alerts.first?.hint.hasPrefix("This ends in 27 min.") == true)
     }
 
     @Test func `a change of the settings keeps those that it does not name, and refuses values out of range`() throws {
