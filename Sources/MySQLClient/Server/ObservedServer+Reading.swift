@@ -121,21 +121,10 @@ extension ObservedServer {
         waitsForACK = self[Requirement.semiSyncSwitch] == "ON"
     }
 
-    /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
-    /// ACK, has another state.
     private mutating func readSlowCommits(_ connection: MySQLConnection) throws(ClientError) {
-        slowCommits = []
         // Without this privilege, the session that waits for an ACK could be hidden.
-        guard release >= ServerVersion(8, 0, 26), grants?.has("PROCESS") == true else { return }
-        let sessions = try connection.query("SHOW PROCESSLIST")
-        for row in sessions.rows.indices {
-            let state = sessions.text(row: row, column: "State") ?? ""
-            guard !state.hasPrefix("Waiting for semi-sync ACK") else { return slowCommits = [] }
-            guard state == "waiting for handler commit", sessions.text(row: row, column: "Time") != "0",
-                let id = sessions.text(row: row, column: "Id").flatMap({ UInt64($0) })
-            else { continue }
-            slowCommits.insert(id)
-        }
+        let isVisible = release >= ServerVersion(8, 0, 26) && grants?.has("PROCESS") == true
+        slowCommits = isVisible ? try connection.query("SHOW PROCESSLIST").slowCommits : []
     }
 
     // MARK: - Questions to performance_schema
@@ -189,6 +178,23 @@ extension ObservedServer {
 }
 
 extension ResultSet {
+    /// ``ObservedServer/slowCommits``, from the answer to SHOW PROCESSLIST.
+    ///
+    /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
+    /// ACK, has another state.
+    package var slowCommits: Set<UInt64> {
+        var ids: Set<UInt64> = []
+        for row in rows.indices {
+            let state = text(row: row, column: "State") ?? ""
+            guard !state.hasPrefix("Waiting for semi-sync ACK") else { return [] }
+            guard state == "waiting for handler commit", text(row: row, column: "Time") != "0",
+                let id = text(row: row, column: "Id").flatMap({ UInt64($0) })
+            else { continue }
+            ids.insert(id)
+        }
+        return ids
+    }
+
     /// The values in the second column, by the names in the first one in lower case.
     fileprivate var namedValues: [String: String] {
         rows.indices.reduce(into: [:]) { $0[text(row: $1, column: 0)?.lowercased() ?? ""] = text(row: $1, column: 1) ?? "" }

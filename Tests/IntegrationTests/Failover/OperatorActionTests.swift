@@ -88,7 +88,7 @@ extension IntegrationTests {
             try await servers.cluster.control("failover", "settings", "--stuck-after", "5s")
 
             // The second commit waits behind the first, which has lost its client.
-            try await servers.cluster.control("upstream", "stop")
+            try await servers.cluster.control("upstream", "stop", "--yes")
             try await servers.cluster.waitForLeader().waitToReport("no upstream") { $0.upstream.state == "stopped" }
             for id in [-1, -2] { _ = try? await db1.query("INSERT INTO safe.t VALUES (\(id), 0)", within: .seconds(1)) }
             let waiting = try await db1.value("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'")
