@@ -19,6 +19,8 @@ package protocol AdminBackend: Sendable {
 
     func statusAnswer() async -> StatusAnswer
     func replicasAnswer() async -> ReplicasAnswer
+    /// - Parameter time: seconds since 1970. Only later samples are wanted.
+    func samplesAnswer(after time: UInt64) async -> SamplesAnswer
     func segmentsAnswer() async -> [SegmentAnswer]
     func entryAnswer(_ index: UInt64) async throws(AdminError) -> EntryAnswer
 
@@ -86,6 +88,16 @@ enum AdminRoutes {
         [
             .read("/v1/status", "The state of the cluster, as this node sees it.", node.statusAnswer),
             .read("/v1/replicas", "The connected replicas.", node.replicasAnswer),
+            AdminRoute(
+                method: .get, path: "/v1/samples", summary: "The load and the lags that this node has measured in the last hour.",
+                query: [.init(name: "after", summary: "Only samples after this time, in seconds since 1970.", type: "integer")],
+                answer: .json(SamplesAnswer.self)
+            ) { (request) async throws(AdminError) in
+                guard let time = UInt64(request.query["after"] ?? "0") else {
+                    throw .badRequest("\"after\" is not a time: whole seconds since 1970")
+                }
+                return try .json(await node.samplesAnswer(after: time))
+            },
             .read("/v1/segments", "The files of this node's log, the oldest first.", node.segmentsAnswer),
             AdminRoute(
                 method: .get, path: "/v1/entries/{index}", summary: "A committed entry of this node's log, without its events.",

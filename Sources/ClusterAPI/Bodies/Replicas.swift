@@ -1,3 +1,5 @@
+import Common
+
 /// `GET /v1/replicas`.
 public struct ReplicasAnswer: Codable, Hashable, Sendable {
     public var replicas: [ReplicaStatus]
@@ -38,6 +40,8 @@ public struct ReplicaStatus: Codable, Hashable, Sendable {
     @Nullable public var lagSeconds: Double?
     /// When it began to read: RFC 3339, UTC. Older releases do not send it.
     @Nullable public var since: String?
+    /// The name with which it is registered, or else its `report_host`; nil if it has neither. Release 0.4.0 does not send it.
+    @Nullable package var name: String? = nil
 
     public init(
         id: UInt64, node: String, user: String, address: String, serverID: UInt32, serverUUID: String?, state: State, sentGTID: String?,
@@ -66,7 +70,45 @@ public struct ReplicaStatus: Codable, Hashable, Sendable {
         case acknowledgedGTID = "acknowledged_gtid"
         case lagTransactions = "lag_transactions"
         case lagSeconds = "lag_seconds"
-        case since
+        case since, name
+    }
+
+    /// The address without the port, which is different for each connection.
+    package var host: String { HostPort(parsing: address)?.host ?? address }
+
+    /// What people call it: its name, or `user@host`.
+    package var shownName: String { name ?? "\(user)@\(host)" }
+}
+
+/// A replica or another reader that was connected in the last hour, and is not now.
+package struct GoneReplica: Codable, Hashable, Sendable {
+    /// Its name, or `user@host`.
+    package var name: String
+    /// The name of the node that served it last.
+    package var node: String
+    package var user: String
+    /// Without a port.
+    package var address: String
+    package var serverID: UInt32
+    @Nullable package var serverUUID: String?
+    /// RFC 3339, UTC.
+    package var lastSeen: String
+
+    package init(_ replica: ReplicaStatus, lastSeen: String) {
+        name = replica.shownName
+        node = replica.node
+        user = replica.user
+        address = replica.host
+        serverID = replica.serverID
+        self.lastSeen = lastSeen
+        serverUUID = replica.serverUUID
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case name, node, user, address
+        case serverID = "server_id"
+        case serverUUID = "server_uuid"
+        case lastSeen = "last_seen"
     }
 }
 

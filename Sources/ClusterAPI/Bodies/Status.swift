@@ -25,6 +25,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var members: [MemberStatus]
     public var upstream: UpstreamStatusAnswer
     public var replicas: [ReplicaStatus]
+    /// The latest first. Release 0.4.0 does not send it.
+    package var goneReplicas: [GoneReplica]?
     /// Release 0.1.0 does not send it.
     public var refused: [RefusedReader]?
     /// Releases before 0.5.0 do not send it.
@@ -65,6 +67,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         case serverUUID = "server_uuid"
         case executedGTIDSet = "executed_gtid_set"
         case purgedGTIDSet = "purged_gtid_set"
+        case goneReplicas = "gone_replicas"
         case alerts, members, upstream, replicas, refused, maintenance
     }
 }

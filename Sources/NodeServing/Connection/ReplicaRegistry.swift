@@ -25,7 +25,7 @@ package final class ReplicaRegistry: Sendable {
         package var serverID: UInt32 = 0
         package var serverUUID = ""
         /// From COM_REGISTER_SLAVE.
-        var reportedHost = ""
+        package var reportedHost = ""
         var reportedPort: UInt16 = 0
         var isRegistered = false
         /// Whether the dump was asked for by GTID.

@@ -91,7 +91,7 @@ struct ClusterObserver: Sendable {
         mysql.registry.connections.filter(\.isDumping).map { connection in
             // A connection may wait although an entry was committed just now: it has not been woken up yet.
             let isWaiting = connection.activity == .waiting && connection.sentIndex >= state.visibleIndex && !connection.owesACK
-            return ReplicaStatus(
+            var status = ReplicaStatus(
                 id: UInt64(connection.id), node: identity.name, user: connection.user, address: connection.address,
                 serverID: connection.serverID, serverUUID: connection.serverUUID.isEmpty ? nil : connection.serverUUID,
                 state: isWaiting ? .waiting : .streaming, sentGTID: connection.sentGTID.map { "\($0)" },
@@ -102,6 +102,9 @@ struct ClusterObserver: Sendable {
                         let (received, overflow) = $0.addingReportingOverflow(connection.receivedTransactions)
                         return overflow ? 0 : state.executed.count - min(state.executed.count, received)
                     }, lagSeconds: isWaiting ? 0 : lagSeconds(connection), since: UnixTime.text(connection.beganAt))
+            let registered = state.settings.failover.servers.first { $0.serverUUID == connection.serverUUID }
+            status.name = registered?.name ?? (connection.reportedHost.isEmpty ? nil : connection.reportedHost)
+            return status
         }
     }
 

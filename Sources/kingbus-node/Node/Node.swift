@@ -40,6 +40,8 @@ final class Node: AdminBackend, Sendable {
     let membership: MembershipMonitor
     let secretRotation: SecretRotation
     let purger: Purger
+    let recentSamples = Mutex(RecentSamples())
+    let recentReplicas = Mutex(RecentReplicas())
     private let leadership: LeadershipPolicy
     private let seeder: Seeder
     /// Runs consensus, the upstream and the peers, on one thread.
@@ -196,6 +198,7 @@ final class Node: AdminBackend, Sendable {
                     .init(service: ports.admin),
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
                     .init(service: RepeatingService { [self] in await purger.keepRetention() }),
+                    .init(service: RepeatingService { [self] in rememberSecond() }),
                     .init(service: HangupService { [self] in reloadOptions(ports.admin.server) }),
                     .init(service: RepeatingService { [self] in await reloadChangedFiles(ports.admin.server) }),
                     .init(service: rejoining, successTerminationBehavior: .ignore),

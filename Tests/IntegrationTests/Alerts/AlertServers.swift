@@ -21,7 +21,7 @@ final class AlertServers: Sendable {
 
     private init() async throws {
         async let primary = MySQLServer.start("primary", options: TrafficServers.quickOptions)
-        async let replica = MySQLServer.start("replica", options: TrafficServers.quickOptions)
+        async let replica = MySQLServer.start("replica", options: TrafficServers.quickOptions + ["--report-host=reports"])
         disk = try await StalledDisk()
         self.primary = try await primary
         try await self.primary.create()

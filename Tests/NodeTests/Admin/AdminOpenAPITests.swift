@@ -24,7 +24,8 @@ import Testing
                 "delete /v1/servers/{name}", "delete /v1/users", "delete /v1/users/{name}", "get /", "get /healthz", "get /metrics",
                 "get /readyz",
                 "get /v1/consumers", "get /v1/entries/{index}", "get /v1/members", "get /v1/openapi.json", "get /v1/primary",
-                "get /v1/replicas", "get /v1/retention", "get /v1/segments", "get /v1/servers", "get /v1/servers/{name}/primary",
+                "get /v1/replicas", "get /v1/retention", "get /v1/samples", "get /v1/segments", "get /v1/servers",
+                "get /v1/servers/{name}/primary",
                 "get /v1/servers/{name}/replica", "get /v1/status", "get /v1/upstream", "get /v1/users", "post /v1/consumers",
                 "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote", "post /v1/purge",
                 "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
@@ -41,7 +42,7 @@ import Testing
 
     @Test(arguments: [
         "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention",
-        "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary",
+        "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/samples",
     ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()

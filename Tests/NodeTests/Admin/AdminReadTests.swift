@@ -43,6 +43,12 @@ import Testing
                 """)
     }
 
+    @Test func `samples are asked for after a time, which must be a number`() async throws {
+        let fixture = AdminFixture()
+        #expect(try await fixture.ask(.get, "/v1/samples?after=7").decoded(as: SamplesAnswer.self).samples.map(\.time) == [8])
+        for text in ["-1", "1.5", "now"] { #expect(try await fixture.ask(.get, "/v1/samples?after=\(text)").status == 400) }
+    }
+
     @Test func `metrics are text, grouped by name`() async throws {
         let reply = try await AdminFixture().ask(.get, "/metrics")
         #expect(reply.headers[.contentType] == "text/plain; version=0.0.4; charset=utf-8")

@@ -17,13 +17,15 @@ extension Node {
         let state = snapshot.state
         let role = consensus.currentRole
         let view = clusterView()
-        return StatusAnswer(
+        var status = StatusAnswer(
             version: kingbusVersion, featureLevel: state.settings.featureLevel.rawValue, clusterID: "\(state.clusterID)",
             node: identity.name, leader: view.leader, term: role.term,
             commitIndex: max(role.commitIndex, state.index), appliedIndex: state.index, serverID: state.serverID,
             serverUUID: "\(state.serverUUID)", executedGTIDSet: "\(state.executed)", purgedGTIDSet: "\(snapshot.purged)",
             alerts: alerts(view), members: view.members,
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
+        status.goneReplicas = goneReplicas(view, state)
+        return status
     }
 
     func replicasAnswer() -> ReplicasAnswer { ReplicasAnswer(replicas: clusterView().replicas) }

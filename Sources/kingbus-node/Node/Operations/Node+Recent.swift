@@ -1,0 +1,52 @@
+import ClusterAPI
+import Common
+import Log
+import MySQLClient
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeUpstream
+
+/// What this node remembers of the last hour.
+extension Node {
+    /// Takes a sample, and notes which replicas are connected. Call it once a second.
+    func rememberSecond() {
+        let (state, view, time) = (committed.snapshot.state, clusterView(), UnixTime.now.seconds)
+        let replicas = view.replicas
+        recentReplicas.withLock { $0.note(replicas, at: time) }
+
+        var sample = LoadSample(time: time)
+        sample.upstreamLagSeconds = view.upstream.lagSeconds
+        let lags = appliedLags(state) + replicas.compactMap { replica in replica.lagSeconds.map { (replica.shownName, $0) } }
+        if let slowest = lags.max(by: { $0.seconds < $1.seconds }) {
+            sample.replicaLagSeconds = slowest.seconds
+            sample.slowestReplica = slowest.seconds > 0 ? slowest.name : nil
+        }
+        let totals = RecentSamples.Totals(
+            transactions: state.executed.count, commits: .init(upstream.commitTimes), syncs: .init(log.syncTimes))
+        recentSamples.withLock { $0.add(sample, totals: totals, at: .now) }
+    }
+
+    /// How old the data of the registered replicas is. One that is delayed on purpose would hide all others, and is left out.
+    private func appliedLags(_ state: LogState) -> [(name: String, seconds: Double)] {
+        let (settings, answers) = (state.settings.failover, failover.watch.answers)
+        return settings.servers.compactMap { server in
+            guard server.standing == .member, server.name != settings.primary?.server, let answer = answers[server.name],
+                answer.facts.channel?.delaySeconds == 0
+            else { return nil }
+            let seconds = answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds
+            return (server.name, Double(seconds))
+        }
+    }
+
+    func samplesAnswer(after time: UInt64) -> SamplesAnswer {
+        SamplesAnswer(now: UnixTime.now.seconds, samples: recentSamples.withLock { $0.all(after: time) })
+    }
+
+    /// Registered servers are left out, because they stay in their own list. So is a replica that has become the upstream.
+    func goneReplicas(_ view: ClusterView, _ state: LogState) -> [GoneReplica] {
+        let servers = state.settings.failover.servers.map(\.serverUUID) + [view.upstream.serverUUID].compactMap(\.self)
+        let connected = view.replicas
+        return recentReplicas.withLock { $0.gone(from: connected, except: Set(servers)) }
+    }
+}

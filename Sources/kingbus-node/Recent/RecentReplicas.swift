@@ -1,0 +1,56 @@
+import ClusterAPI
+import NodeBase
+
+/// The replicas that any node has served lately, so that one that has gone does not just disappear. It is only in memory, and has no clock.
+struct RecentReplicas {
+    /// A replica is forgotten this long after it has gone, or if so many others have gone after it.
+    static let maxAgeSeconds: UInt64 = 3600
+    static let maxGone = 200
+
+    /// What stays the same if a replica connects again, also to another node.
+    private enum Identity: Hashable {
+        case server(user: String, uuid: String)
+        case tool(user: String, serverID: UInt32, host: String)
+
+        /// Nil for a tool without a server_id, such as mysqlbinlog. It is expected to end.
+        init?(_ replica: ReplicaStatus) {
+            if let uuid = replica.serverUUID {
+                self = .server(user: replica.user, uuid: uuid)
+            } else if replica.serverID != 0 {
+                self = .tool(user: replica.user, serverID: replica.serverID, host: replica.host)
+            } else {
+                return nil
+            }
+        }
+    }
+
+    private typealias Sighting = (replica: ReplicaStatus, time: UInt64)
+
+    private var seen: [Identity: Sighting] = [:]
+
+    /// - Parameter time: seconds since 1970.
+    mutating func note(_ connected: [ReplicaStatus], at time: UInt64) {
+        let gone = sightings(without: connected).filter { time < $0.value.time + Self.maxAgeSeconds }
+        seen = Dictionary(uniqueKeysWithValues: gone.prefix(Self.maxGone).map { ($0.key, $0.value) })
+        for replica in connected {
+            if let identity = Identity(replica) { seen[identity] = (replica, time) }
+        }
+    }
+
+    /// The replicas that are not connected any more, the latest first.
+    ///
+    /// - Parameter servers: the `server_uuid` of servers to leave out.
+    func gone(from connected: [ReplicaStatus], except servers: Set<String>) -> [GoneReplica] {
+        sightings(without: connected).map(\.value).filter { !servers.contains($0.replica.serverUUID ?? "") }.prefix(Self.maxGone)
+            .map { GoneReplica($0.replica, lastSeen: UnixTime.text($0.time)) }
+    }
+
+    /// The latest first.
+    private func sightings(without connected: [ReplicaStatus]) -> [(key: Identity, value: Sighting)] {
+        let present = Set(connected.compactMap(Identity.init))
+        return seen.filter { !present.contains($0.key) }.sorted { first, second in
+            (second.value.time, first.value.replica.node, first.value.replica.id)
+                < (first.value.time, second.value.replica.node, second.value.replica.id)
+        }
+    }
+}
