@@ -133,7 +133,9 @@ let package = Package(
                 .product(name: "HummingbirdTLS", package: "hummingbird"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            resources: [.embedInCode("Page/index.html"), .embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
+            resources: ["index.html", "page.css", "elements.js", "api.js", "charts.js", "topology.js", "sections.js", "page.js"].map {
+                .embedInCode("Page/\($0)")
+            },
             swiftSettings: settings
         ),
         .executableTarget(

@@ -15,7 +15,11 @@ enum LivePage {
     /// What the browser shows before the first answer. The script fills `content`.
     private static let markup = String(decoding: PackageResources.index_html, as: UTF8.self)
     static let style = String(decoding: PackageResources.page_css, as: UTF8.self)
-    static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
+    /// The last file starts the page.
+    static let script = [
+        PackageResources.elements_js, PackageResources.api_js, PackageResources.charts_js, PackageResources.topology_js,
+        PackageResources.sections_js, PackageResources.page_js,
+    ].map { String(decoding: $0, as: UTF8.self) }.joined(separator: "\n")
 
     static let html = markup.replacing("/*STYLE*/", with: style).replacing("/*SCRIPT*/", with: script)
 

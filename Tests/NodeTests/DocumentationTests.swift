@@ -42,10 +42,8 @@ import Testing
         #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference.md")) == Self.metrics())
     }
 
-    @Test(arguments: [
-        "packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json", "Sources/NodeAdmin/Page/page.js",
-    ])
-    func `rules, dashboard and live page use metrics that exist`(file: String) throws {
+    @Test(arguments: ["packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json"])
+    func `rules and dashboard use metrics that exist`(file: String) throws {
         let metrics = try Self.metrics()
         let used = try Self.matches(#"\b((?:kingbus|process)_\w+)"#, in: Self.read(file))
         #expect(used.count > 1)

@@ -32,10 +32,11 @@ import Testing
         #expect(addresses == ["http://www.w3.org/1999/xhtml", "http://www.w3.org/2000/svg"])
     }
 
-    @Test func `the page asks only for paths and metrics that exist`() async throws {
+    @Test func `the page asks only for paths that exist`() async throws {
         let fixture = AdminFixture()
-        let paths = LivePage.script.matches(of: /"(v1\/[a-z]+|metrics)"/).map { "/\($0.output.1)" }
-        #expect(Set(paths) == ["/v1/status", "/v1/consumers", "/v1/segments", "/v1/retention", "/v1/servers", "/metrics"])
+        let paths = LivePage.script.matches(of: /["`](v1\/[a-z]+)/).map { "/\($0.output.1)" }
+        #expect(
+            Set(paths) == ["/v1/status", "/v1/consumers", "/v1/segments", "/v1/retention", "/v1/servers", "/v1/samples", "/v1/history"])
         for path in paths { #expect(try await fixture.ask(.get, path).status == 200) }
     }
 }

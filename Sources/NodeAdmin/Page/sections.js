@@ -1,0 +1,152 @@
+// What needs attention, and the tables and lists below the picture.
+
+/** So many rows are shown until the reader asks for all. */
+const MOST_ALERTS = 3, MOST_EVENTS = 8, MOST_ROWS = 10;
+
+/** The API's alerts, and what has no alert yet because it may pass in a moment. */
+function findings({ alerts, members, upstream, replicas }) {
+  const names = [...members, ...seen.failover.servers].map(({ name }) => name);
+  const found = alerts.map(({ message, ...rest }) =>
+    ({ message: names.some(name => message.startsWith(name)) ? message : sentence(message), ...rest, level: "bad" }));
+  const add = (message, hint) => found.push({ message, hint, code: "", level: "warn" });
+  const isKnown = start => alerts.some(alert => alert.code.startsWith(start));
+  for (const member of members) {
+    const [level, text] = memberState(member);
+    if (member.reachable && level === "bad") {
+      add(`${member.name}: ${text}`, "If this does not pass, check that kingbus-node runs there, and the network.");
+    } else if (member.reachable && member.disk_stalled_seconds >= SLOW_WRITE && !isKnown("disk_stalled")) {
+      add(`${member.name}: ${text}`, "If this happens often, check the disk.");
+    }
+  }
+  if (!isKnown("upstream_") && upstream.state === "stopped" && upstream.host) {
+    add("Nothing is read from the upstream: it is stopped", "To start it, run: kingbus-ctl upstream start");
+  } else if (!upstream.host && !upstream.reason) {
+    add("No upstream is set", "Name the server to read from: kingbus-ctl upstream set mysql://user@host:3306");
+  }
+  const slow = replicas.filter(reader => lag(reader) >= FAR_BEHIND).sort((a, b) => lag(b) - lag(a));
+  if (slow.length) {
+    const others = slow.length > 1 ? `, and ${plural(slow.length - 1, "other")} too` : "";
+    add(`The replica ${readerName(slow[0])} (server_id ${slow[0].server_id}, at ${slow[0].node}) is `
+      + `${time(lag(slow[0]))} behind${others}`,
+      "It receives transactions more slowly than they come. Check its load, its disk and the network.");
+  }
+  return found;
+}
+
+function alertList(found) {
+  const [shown, more] = shortened("alerts", found, MOST_ALERTS);
+  const items = shown.map(({ message, hint, code, level }) => h("li", { class: levelClass(level) },
+    h("p", {}, brief(message), code ? [" ", h("code", { class: "soft" }, code)] : null), hint ? h("p", { class: "soft" }, brief(hint)) : null));
+  return items.length ? [h("ul", { "aria-label": "What needs attention" }, items), more] : null;
+}
+
+/** A lag in time, and below it in transactions. */
+const lagCell = (seconds, missing) => h("td", { class: "number" },
+  h("span", { class: seconds >= LAGGING ? "warn" : null }, seconds == null ? "–" : time(seconds)),
+  seconds !== 0 && missing ? h("small", {}, `${count(missing)} trx`) : null);
+
+/** The registered MySQL servers, and below each one what is wrong there, unless an alert says it already. */
+function serverSection({ alerts }) {
+  const { servers, primary, next, waits_for: waitsFor } = seen.failover;
+  if (!servers.length) return null;
+  const heads = [["Name"], ["Role", "wide"], ["Version", "spare"], ["Zone", "spare"], ["Priority", "number spare"], ["Applied lag", "number"]];
+  const isKnown = (name, problem) =>
+    alerts.some(({ message, hint }) => message.includes(name) && `${message}. ${hint}`.includes(problem.replace(/^it /, "")));
+  const [shown, more] = shortened("servers", servers, MOST_ROWS);
+  const rows = shown.map(server => {
+    const { name, address, version, zone, priority, choice, problems } = server, [level, state] = serverState(server);
+    const isPrimary = name === primary.server, node = readerOf(server)?.node;
+    const role = isPrimary ? "primary" : server.role !== "replica" ? "" : joined(node ? `replica at ${node}` : "replica", name === next && "next");
+    const news = problems.filter(problem => !isKnown(name, problem));
+    return [
+      h("tr", { class: news.length ? "open" : null },
+        h("th", { scope: "row" }, name, h("small", {}, address)),
+        h("td", {}, sentence(role), role && state ? " · " : null, h("span", { class: level }, role ? state : sentence(state)),
+          choice ? h("small", {}, brief(choice)) : null),
+        h("td", { class: "spare" }, version || "–"), h("td", { class: "spare" }, zone || "–"),
+        h("td", { class: "number spare" }, count(priority)),
+        isPrimary ? lagCell(null) : lagCell(lag(server), transactions(server.missing_gtid_set || ""))),
+      news.length ? h("tr", {}, h("td", { colspan: isNarrow.matches ? 3 : heads.length, class: "warn" },
+        news.map(problem => h("p", {}, sentence(brief(problem)))))) : null];
+  });
+  return [h("h2", {}, "MySQL servers"), table("MySQL servers", heads, rows), more,
+    waitsFor && primary.server ? h("p", { class: "empty" }, `Waiting for ${brief(waitsFor)}`) : null];
+}
+
+/** The latest event comes first. */
+function historySection() {
+  const [shown, more] = shortened("history", [...seen.events].reverse(), MOST_EVENTS);
+  const levels = { promoted: "major", closed: "major", held: "major bad", failed: "major warn" };
+  const items = shown.map(event => {
+    const { kind, message, by, seconds, hook_failure: failure } = event, date = new Date(event.time);
+    const isRecent = seen.now - timeOf(event) < 86400;
+    const day = isRecent ? `${age(event.time)} ago` : date.toLocaleDateString("en", { day: "numeric", month: "short", year: "numeric" });
+    const details = joined(kind === "promoted" && seconds != null && `the change took ${time(seconds)}`, by && `by ${by}`);
+    return h("li", {}, h("time", { datetime: event.time, title: event.time }, clock(timeOf(event), true), h("small", {}, day)),
+      h("div", {}, h("p", { class: levels[kind] }, brief(message)), details ? h("small", {}, details) : null,
+        failure ? h("small", { class: "bad" }, `The hook failed: ${brief(failure)}`) : null));
+  });
+  return [h("h2", {}, "History"), items.length ? [h("ol", {}, items), more] : h("p", { class: "empty" }, "Nothing has happened yet.")];
+}
+
+function renderReaders() {
+  const all = otherReaders(), gone = all.filter(reader => reader.last_seen).length;
+  const title = seen.failover.servers.length ? "Other replicas" : "Replicas";
+  $("readers").hidden = !all.length;
+  $("filter").hidden = all.length <= MOST_ROWS;
+  const wanted = $("filter").hidden ? "" : $("filter").value.trim().toLowerCase();
+  const found = all.filter(({ name, user, address, node, server_id: id, server_uuid: uuid }) =>
+    [name, `${user}@${address}`, node].some(text => text?.toLowerCase().includes(wanted)) || wanted === `${id}` || wanted === uuid);
+  const [shown, more] = shortened("readers", found, MOST_ROWS);
+  const heads = [["Name", "wide"], ["State"], ["Node", "spare"], ["Connected for", "number spare"], ["Not sent yet", "number"]];
+  const rows = shown.map(reader => {
+    const [level, state] = readerState(reader), name = readerName(reader), login = `${reader.user}@${host(reader.address)}`;
+    return h("tr", { class: reader.last_seen ? "soft" : null },
+      h("th", { scope: "row" }, h("p", { title: name }, name), h("small", {}, joined(name !== login && login, `server_id ${reader.server_id}`))),
+      h("td", { class: level }, sentence(state)), h("td", { class: "spare" }, reader.node),
+      h("td", { class: "number spare" }, reader.since ? age(reader.since) : "–"), lagCell(lag(reader), reader.lag_transactions));
+  });
+  fill("readers-title", title, " ", h("small", {}, joined(`${count(all.length - gone)} connected`, gone && `${count(gone)} gone`)));
+  fill("readers-list", rows.length ? [table(title, heads, rows), more] : h("p", { class: "empty" }, "No replica matches."));
+}
+
+function consumerSection() {
+  if (!seen.consumers.length) return null;
+  const [shown, more] = shortened("consumers", seen.consumers, MOST_ROWS);
+  const rows = shown.map(({ name, state, connected, lag_transactions: unsent, behind_bytes: kept, hold_bytes: held }) => h("tr", {},
+    h("th", { scope: "row" }, name, h("small", {}, connected ? "connected" : "not connected")),
+    h("td", {}, state === "purged" ? h("span", { class: "bad" }, "the log that it needs is purged")
+      : [bytes(kept), bar(kept, held, "Of its limit"), h("small", {}, `of at most ${bytes(held)}`)]),
+    h("td", { class: "number" }, unsent == null ? "–" : `${count(unsent)} trx`)));
+  return [h("h2", {}, "Consumers"), table("Consumers", [["User"], ["Kept for it"], ["Not sent yet", "number"]], rows), more];
+}
+
+function logSection({ members, node, executed_gtid_set: executed, purged_gtid_set: purged, commit_index: index, term }) {
+  const { segments, retention } = seen;
+  const rows = [];
+  if (segments && retention) {
+    const size = segments.reduce((sum, segment) => sum + segment.bytes, 0);
+    // A segment without events has no time.
+    const start = segments.find(segment => segment.began_at)?.began_at;
+    const free = members.find(member => member.name === node)?.disk_free_bytes || 0;
+    const limits = [retention.retain_bytes && bytes(retention.retain_bytes), retention.retain_age && time(retention.retain_age)];
+    rows.push(
+      ["Size", [`${bytes(size)} in ${plural(segments.length, "file")}`,
+        bar(size, retention.retain_bytes || size + free, retention.retain_bytes ? "Of the limit" : "Of the disk")]],
+      ["Reaches back", start ? age(start) : "unknown"],
+      ["Is kept", limits.some(limit => limit) ? `at most ${limits.filter(limit => limit).join(" and ")}` : "without a limit"]);
+  }
+  rows.push(["Position", `entry ${count(index)}, term ${count(term)}`],
+    ["Executed", briefSet(executed)], ["Purged", briefSet(purged)]);
+  const list = rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)));
+  return [h("h2", {}, "Log"), h("dl", {}, list)];
+}
+
+function refusedSection({ refused }) {
+  if (!refused?.length) return null;
+  const [shown, more] = shortened("refused", refused, MOST_ROWS), title = "Refused in the last hour";
+  const rows = shown.map(({ user, host, address, node, last, count, reason }) => h("tr", {},
+    h("th", { scope: "row" }, `${user || "unknown"}@${host || address}`, h("small", {}, `at ${node}`)),
+    h("td", {}, `${age(last)} ago`, h("small", {}, plural(count, "time"))), h("td", {}, brief(reason))));
+  return [h("h2", {}, title), table(title, [["Reader"], ["Last time"], ["Reason", "text"]], rows), more];
+}
