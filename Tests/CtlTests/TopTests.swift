@@ -18,6 +18,61 @@ import Testing
             lagTransactions: lag, lagSeconds: nil)
     }
 
+    private func servers(problems: [String] = []) -> ServersAnswer {
+        let servers = (1...3).map { number in
+            var server = ServerStatus(
+                name: "db\(number)", address: "db\(number):3306", serverUUID: "u\(number)", role: number == 1 ? .primary : .replica,
+                standing: .member, priority: 100, version: "8.4.2", readOnly: number != 1, lagSeconds: 0, missingGTIDSet: "",
+                surplusGTIDSet: "", reachedBy: ["n1"], problems: number == 1 ? problems : [])
+            server.zone = number < 3 ? "east" : nil
+            return server
+        }
+        let primary = PrimaryAnswer(server: "db1", address: "db1:3306", epoch: 2, step: .open)
+        var answer = ServersAnswer(servers: servers, primary: primary, automatic: true, waitsFor: nil)
+        answer.next = "db2"
+        answer.settings = FailoverSettingsAnswer(detectAfter: 5, stuckAfter: nil, maxPerHour: 3, enableEvents: false)
+        return answer
+    }
+
+    /// The lines of a window of 80 by 24.
+    private func screen(_ status: StatusAnswer, _ servers: ServersAnswer) throws -> [String] {
+        var picture = ClusterPicture(endpoints: ["http://n1:1"], at: start)
+        picture.add(status, from: "http://n1:1", at: start)
+        picture.servers = servers
+        picture.history = [("closed", "db3 is closed"), ("promoted", "db1 is the primary"), ("rejoined", "db3 replicates again")].map {
+            HistoryEventAnswer(number: 1, time: "2026-01-31T10:20:30Z", kind: .init(rawValue: $0), message: $1, epoch: 2)
+        }
+        return TopText(view: try #require(picture.view(at: start)), palette: Palette(isOn: false)).lines(columns: 80, rows: 24)
+    }
+
+    @Test func `servers, the next primary, the history and a replica that has gone fit into 80 by 24, beside 200 replicas`() throws {
+        var answer = status("n1")
+        var lost = replica(lag: 0)
+        lost.name = "reports\u{1b}[2J" + String(repeating: "x", count: 200)
+        answer.replicas = Array(repeating: replica(lag: 0), count: 200)
+        answer.goneReplicas = [GoneReplica(lost, lastSeen: "2026-01-31T10:20:30Z")]
+        let lines = try screen(answer, servers())
+        #expect(lines.count == 24 && lines.allSatisfy { $0.count <= 80 && !$0.contains("\u{1b}") }, "\(lines)")
+        #expect(lines.contains("failover  db2 is next; automatic after 5 s"))
+        #expect(lines.contains("db2     replica  0 s  0 transactions  8.4.2    100       east  db2:3306"))
+        #expect(lines.filter { $0.hasPrefix("2026") }.map { $0.dropFirst(22) } == ["db3 replicates again", "db1 is the primary", "db3 is closed"])
+        #expect(lines[22].wholeMatch(of: /reports.*x… +n2 +gone +since 2026-01-31T10:20:30Z/) != nil && lines[23] == "… 200 more lines")
+    }
+
+    @Test func `maintenance and alerts take the place of replicas, not of members and servers`() throws {
+        var (answer, servers) = (status("n1"), servers())
+        answer.maintenance = [nil, "db3"].map {
+            MaintenanceStatus(server: $0, since: "", until: "", secondsLeft: 5400, reason: "new disks", by: nil)
+        }
+        answer.alerts = [AlertAnswer(code: "disk_space", message: "the disk is full", hint: "Free space.")]
+        answer.replicas = [replica(lag: 0)]
+        (servers.next, servers.paused) = (nil, "the cluster is in maintenance")
+        let lines = try screen(answer, servers)
+        #expect(lines.contains("failover     no server is next; paused: the cluster is in maintenance"), "\(lines)")
+        #expect(lines.contains("maintenance  90 min left: new disks") && lines.contains("db3: in maintenance, 90 min left: new disks"))
+        #expect(lines.count { $0.starts(with: /(n|db)[1-3] /) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
+    }
+
     @Test func `all members are asked, also those that were not named`() {
         var picture = ClusterPicture(endpoints: ["http://n2:1"], at: start)
         #expect(picture.view(at: start) == nil)
@@ -85,19 +140,15 @@ import Testing
             name: "cdc", state: .held, connected: true, holdBytes: 1, neededIndex: 1, behindBytes: 2048, expandCompressed: false)
         consumer.lagTransactions = 14
         picture.consumers = [consumer]
-        picture.servers = [
-            ServerStatus(
-                name: "db1", address: "db1:3306", serverUUID: "u", role: .primary, standing: .member, priority: 100, version: nil,
-                readOnly: false, lagSeconds: nil, missingGTIDSet: "", surplusGTIDSet: "", reachedBy: [], problems: ["it is slow"])
-        ]
+        picture.servers = servers(problems: ["it is slow"])
         let view = try #require(picture.view(at: start + .seconds(2)))
         #expect(view.transactionsPerSecond == 10)
         #expect(view.replicaRates == ["n2/7": 5])
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
         #expect(lines.contains("log       committed to 9, 10 transactions/s"))
         #expect(lines.contains("cdc       held   yes        14 transactions  2.0 KiB      5 transactions/s"))
-        #expect(lines.contains("db1     primary  -    0 transactions  db1:3306") && lines.contains("db1: it is slow"))
-        #expect(lines.contains("7        n2    cdc   a        streaming  14 transactions  5 transactions/s"))
+        #expect(lines.contains("db1: it is slow"))
+        #expect(lines.contains("cdc@a    n2    streaming  14 transactions  5 transactions/s"))
         let json = String(decoding: try JSON.encode(view), as: UTF8.self)
         #expect(json.contains(#""replica_transactions_per_second":{"n2\/7":5}"#) && json.contains(#""transactions_per_second":10"#))
     }

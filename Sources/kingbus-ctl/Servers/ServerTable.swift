@@ -18,7 +18,7 @@ struct ServerTable {
     }
 
     /// `left (undoing)`: a former primary, and how far it has come on its way back.
-    private static func role(of server: ServerStatus) -> String {
+    static func role(of server: ServerStatus) -> String {
         guard server.role == .left else { return "\(server.role)" }
         if server.shownRole == .gone { return "gone (was the primary)" }
         return server.standing == .left ? "left" : "left (\(server.standing))"
@@ -26,7 +26,7 @@ struct ServerTable {
 
     static func lag(of server: ServerStatus) -> String { server.lagSeconds.map { "\($0) s" } ?? Wording.absent }
 
-    private static func missing(at server: ServerStatus) -> String {
+    static func missing(at server: ServerStatus) -> String {
         Wording.transactions(server.missingGTIDSet.flatMap { try? GTIDSet(parsing: $0) }?.count)
     }
 

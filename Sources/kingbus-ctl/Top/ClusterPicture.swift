@@ -29,7 +29,9 @@ struct ClusterPicture {
     private(set) var endpoints: [String]
     private var sources: [String: Source] = [:]
     var consumers: [ConsumerStatus] = []
-    var servers: [ServerStatus] = []
+    var servers: ServersAnswer?
+    /// The latest events, the oldest first.
+    var history: [HistoryEventAnswer] = []
 
     init(endpoints: [String], at now: Instant) {
         self.endpoints = endpoints
@@ -138,7 +140,8 @@ struct ClusterPicture {
         var rates: [String: Double] = [:]
         for replica in status.replicas { rates[TopView.key(replica)] = own[replica.node]?.replicas[replica.id]?.perSecond }
         return TopView(
-            status: status, servers: servers, consumers: consumers, transactionsPerSecond: main.transactions.perSecond, replicaRates: rates,
+            status: status, servers: servers?.servers ?? [], failover: servers.flatMap(TopView.Failover.init), history: history,
+            consumers: consumers, transactionsPerSecond: main.transactions.perSecond, replicaRates: rates,
             silentSeconds: own.isEmpty ? (now - main.heardAt) / .seconds(1) : nil)
     }
 
@@ -155,10 +158,23 @@ struct ClusterPicture {
 
 /// What `top` shows, and prints with `--output json`.
 struct TopView: Encodable {
+    /// What would happen if the primary failed now. The fields are those of ``ServersAnswer``.
+    struct Failover: Encodable {
+        var automatic: Bool
+        @Nullable var paused: String?
+        @Nullable var next: String?
+        /// Nil if the node's release knows neither these nor the next primary.
+        var settings: FailoverSettingsAnswer?
+    }
+
     /// As the leader sees the cluster. Members that do not answer here are unreachable. Replicas with the most lag come first.
     var status: StatusAnswer
     /// The registered MySQL servers.
     var servers: [ServerStatus]
+    /// Nil if no server is registered.
+    var failover: Failover?
+    /// The latest events, the oldest first.
+    var history: [HistoryEventAnswer]
     var consumers: [ConsumerStatus]
     @Nullable var transactionsPerSecond: Double?
     /// Transactions that each replica receives in a second, by ``key(_:)``.
@@ -167,7 +183,7 @@ struct TopView: Encodable {
     var silentSeconds: Double?
 
     enum CodingKeys: String, CodingKey {
-        case status, servers, consumers
+        case status, servers, failover, history, consumers
         case transactionsPerSecond = "transactions_per_second"
         case replicaRates = "replica_transactions_per_second"
         case silentSeconds = "silent_seconds"
@@ -180,5 +196,12 @@ struct TopView: Encodable {
     func rate(of consumer: ConsumerStatus) -> Double? {
         let rates = status.replicas.filter { $0.user == consumer.name }.compactMap { replicaRates[Self.key($0)] }
         return rates.isEmpty ? nil : rates.reduce(0, +)
+    }
+}
+
+extension TopView.Failover {
+    fileprivate init?(_ answer: ServersAnswer) {
+        guard !answer.servers.isEmpty else { return nil }
+        self.init(automatic: answer.automatic, paused: answer.paused, next: answer.next, settings: answer.settings)
     }
 }

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import Synchronization
 
 /// Asks all nodes of a cluster again and again. Each has a task of its own, so that a silent one delays nothing.
@@ -9,6 +10,8 @@ final class ClusterPoll: Sendable {
     static let silence = 1.5
     /// If a report is late, the node is asked again after this time.
     private static let shortInterval = Duration.milliseconds(300)
+    /// So many events of the history fit into 24 rows, beside three nodes and three servers.
+    private static let maxEvents = 3
 
     private let client: AdminClient
     private let picture: Mutex<ClusterPicture>
@@ -49,10 +52,13 @@ final class ClusterPoll: Sendable {
                 if isMain, let consumers = try? await get("/v1/consumers", endpoint).decoded(ConsumersAnswer.self).consumers {
                     picture.withLock { $0.consumers = consumers }
                 }
-                if isMain, status.hasServers,
-                    let servers = try? await get("/v1/servers", endpoint).decoded(ServersAnswer.self).servers
-                {
+                if isMain, status.hasServers, let servers = try? await get("/v1/servers", endpoint).decoded(ServersAnswer.self) {
                     picture.withLock { $0.servers = servers }
+                }
+                if isMain, status.featureLevel ?? 0 >= FeatureLevel.five.rawValue,
+                    let history = try? await get("/v1/history?limit=\(Self.maxEvents)", endpoint).decoded(HistoryAnswer.self)
+                {
+                    picture.withLock { $0.history = history.events }
                 }
             } catch {
                 if !Task.isCancelled { picture.withLock { $0.add(error, from: endpoint) } }

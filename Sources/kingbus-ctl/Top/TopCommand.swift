@@ -6,7 +6,8 @@ struct TopCommand: CtlCommand {
         commandName: "top",
         abstract: "Shows the cluster in the terminal, and redraws it every second.",
         discussion: """
-            It shows the members, the upstream, alerts with what to do, the registered MySQL servers, and the lag of consumers and replicas. \
+            It shows the members, the upstream, alerts with what to do, the registered MySQL servers with the next primary, maintenance, \
+            the latest events of the history, and the lag of consumers and replicas. A replica that has gone stays for an hour. \
             A node that does not answer is unreachable after two seconds at most.
 
             KEYS

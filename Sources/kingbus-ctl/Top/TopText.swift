@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 
 /// The view of `top` as lines for people.
 struct TopText {
@@ -13,7 +14,8 @@ struct TopText {
         if !note.isEmpty { summary[0] += "   " + note }
         // The rest of the last answer is out of date.
         guard view.silentSeconds == nil else { return Self.fitted([summary, members], rows: rows) }
-        return Self.fitted([summary, members, alerts(columns: columns), servers(columns: columns), consumers, replicas], rows: rows)
+        let main = [summary, members, alerts(columns: columns), servers(columns: columns)]
+        return Self.fitted(main, optional: [history, consumers, replicas], rows: rows)
     }
 
     // MARK: - Parts
@@ -26,8 +28,26 @@ struct TopText {
         var table = Table(["leader", "\(status.leader ?? "none"), term \(status.term)"])
         table.add(["log", "committed to \(status.commitIndex), \(Wording.rate(view.transactionsPerSecond))"])
         for (name, value) in StatusText.upstreamRows(status) { table.add([name, value]) }
+        if let failover = view.failover { table.add(["failover", Self.text(failover)]) }
+        for maintenance in status.maintenance ?? [] where maintenance.server == nil {
+            table.add(["maintenance", "\(Self.rest(of: maintenance)): \(maintenance.reason)"])
+        }
         let state = view.outcome == .success ? palette.good("healthy") : palette.bad("degraded")
         return ["cluster \(status.clusterID ?? Wording.absent): \(state)"] + table.lines
+    }
+
+    /// `db2 is next; automatic after 3 s`. The reason for a pause comes last, because a narrow window cuts it.
+    private static func text(_ failover: TopView.Failover) -> String {
+        let next = failover.next.map { "\($0) is next; " } ?? (failover.settings == nil ? "" : "no server is next; ")
+        guard failover.automatic else { return next + "not automatic" }
+        if let reason = failover.paused { return next + "paused: \(reason)" }
+        return next + "automatic" + (failover.settings.map { " after \($0.detectAfter) s" } ?? "")
+    }
+
+    /// `90 min left`.
+    private static func rest(of maintenance: MaintenanceStatus) -> String {
+        let minutes = maintenance.secondsLeft / 60
+        return minutes < 2 ? "\(maintenance.secondsLeft) s left" : minutes < 120 ? "\(minutes) min left" : "\(minutes / 60) h left"
     }
 
     private var members: [String] {
@@ -65,8 +85,29 @@ struct TopText {
 
     /// The MySQL servers, and below them what is wrong there.
     private func servers(columns: Int) -> [String] {
-        let table = ServerTable(servers: view.servers, alerts: view.status.alerts)
-        return table.lines + table.problems.flatMap { Wording.wrapped($0, columns: columns) }
+        guard !view.servers.isEmpty else { return [] }
+        var table = Table(["SERVER", "ROLE", "LAG", "MISSING", "VERSION", "PRIORITY", "ZONE", "ADDRESS"])
+        for server in view.servers {
+            table.add([
+                server.name, ServerTable.role(of: server), ServerTable.lag(of: server), ServerTable.missing(at: server),
+                server.version ?? Wording.absent, "\(server.priority)", server.zone ?? Wording.absent, server.address,
+            ])
+        }
+        let maintenance = (view.status.maintenance ?? []).compactMap { maintenance in
+            maintenance.server.map { Wording.brief("\($0): in maintenance, \(Self.rest(of: maintenance)): \(maintenance.reason)") }
+        }
+        let problems = ServerTable(servers: view.servers, alerts: view.status.alerts).problems
+        return table.lines + (maintenance + problems).flatMap { Wording.wrapped($0, columns: columns) }
+    }
+
+    /// The latest event comes first.
+    private var history: [String] {
+        guard !view.history.isEmpty else { return [] }
+        var table = Table(["TIME", "EVENT"])
+        for event in view.history.reversed() {
+            table.add([event.time, Wording.brief(event.message) + (event.by.map { " (by \($0))" } ?? "")])
+        }
+        return table.lines
     }
 
     private var consumers: [String] {
@@ -82,23 +123,40 @@ struct TopText {
         return table.lines
     }
 
+    /// A replica chooses its own name. A long one must not push the other columns out of the window.
+    private static let maxNameLength = 28
+
+    /// Those that are behind or gone come first, because the end of the list may not fit.
     private var replicas: [String] {
-        guard !view.status.replicas.isEmpty else { return ["no replica is connected"] }
-        var table = Table(["REPLICA", "NODE", "USER", "ADDRESS", "STATE", "UNSENT", "RATE"])
-        for replica in view.status.replicas {
-            table.add([
-                "\(replica.id)", replica.node, replica.user, replica.address, "\(replica.state)", ReplicaTable.lag(of: replica),
-                Wording.rate(view.replicaRates[TopView.key(replica)]),
-            ])
+        let (connected, gone) = (view.status.replicas, view.status.goneReplicas ?? [])
+        guard !connected.isEmpty || !gone.isEmpty else { return ["no replica is connected"] }
+        var table = Table(["REPLICA", "NODE", "STATE", "UNSENT", "RATE"])
+        func add(_ name: String, _ rest: [String]) {
+            table.add([name.count > Self.maxNameLength ? "\(name.prefix(Self.maxNameLength - 1))…" : name] + rest)
         }
+        func add(_ replica: ReplicaStatus) {
+            let rate = Wording.rate(view.replicaRates[TopView.key(replica)])
+            add(replica.shownName, [replica.node, "\(replica.state)", ReplicaTable.lag(of: replica), rate])
+        }
+        // Events only tell the second in which they were written, so a lag of one second means nothing.
+        for replica in connected where replica.lagSeconds ?? 0 > 1 { add(replica) }
+        for replica in gone { add(replica.name, [replica.node, "gone", "since \(replica.lastSeen)"]) }
+        for replica in connected where replica.lagSeconds ?? 0 <= 1 { add(replica) }
         return table.lines
     }
 
     // MARK: - The window
 
     /// The sections with an empty line between them. If there are too many lines, the last section is shortened first.
-    static func fitted(_ sections: [[String]], rows: Int) -> [String] {
-        var sections = sections.filter { !$0.isEmpty }
+    ///
+    /// - Parameter optional: sections that follow. They are left out, from the last one on, before one of the others is shortened.
+    static func fitted(_ main: [[String]], optional: [[String]] = [], rows: Int) -> [String] {
+        var sections = main.filter { !$0.isEmpty }
+        var needed = sections.reduce(sections.count - 1) { $0 + $1.count }
+        for section in optional where !section.isEmpty {
+            needed += 1 + min(section.count, 3)
+            if needed <= rows { sections.append(section) }
+        }
         var excess = sections.reduce(sections.count - 1) { $0 + $1.count } - rows
         for position in sections.indices.reversed() where excess > 0 {
             // The heading and the first row stay, and a line says how many are missing.
