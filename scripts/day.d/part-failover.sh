@@ -1,4 +1,4 @@
-# The part of scripts/day for docs/failover.md.
+# The part of scripts/day for docs/failover.md, docs/after-failover.md and docs/rejoin.md.
 # shellcheck shell=bash
 
 failover_part() {
@@ -21,28 +21,38 @@ for last; do :; done
 echo "$last" | sed -n "s/.*VALUES (10, '\(.*\)', .*/\1/p" >~/primary
 END
     on desk chmod +x /home/admin/bin/mysql
-    open_terminal desk proxy docs/failover.md "Load balancers" 2
+    open_terminal desk proxy docs/after-failover.md "Load balancers" 2
     follow_proxy &
 
     say "Change the primary on request"
+    run desk docs/failover.md "Choose the next primary" 1
     run desk docs/failover.md "Change the primary" 1
     check_failover
 
-    say "Change it automatically"
+    say "Leave a replica alone for some time, and look at what only it has"
+    run desk docs/failover.md "Maintenance" 1
+    prints 'new disks'
+    run desk docs/rejoin.md "Errant GTIDs" 1
+
+    say "Change the primary automatically"
     run desk docs/failover.md "When the primary fails" 1
+    run desk docs/failover.md "When the primary fails" 2
+    run desk docs/after-failover.md "Scheduled events" 1
     server=$(<"$folder/primary")
     install_on "$server"
     copy desk "$server" token ca.pem
     on "$server" install -D -o mysql -m 600 /home/admin/token /etc/mysql/kingbus.token
     on "$server" install -m 644 /home/admin/ca.pem /etc/mysql/kingbus.pem
-    taken docs/failover.md "When the former primary returns" 1 | write "$server" /home/admin/next-edit
-    with "s/^systemctl/sudo &/" inline "$server" docs/failover.md "systemctl edit mysql"
+    taken docs/rejoin.md "Cut the binlog after a crash" 1 | write "$server" /home/admin/next-edit
+    with "s/^systemctl/sudo &/" inline "$server" docs/rejoin.md "systemctl edit mysql"
     on "$server" systemctl kill --signal=KILL mysql
     goes_on
     on "$server" systemctl start mysql
     wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
     on "$server" journalctl --unit=mysql | grep ']: kingbus-ctl: ' || fail "kingbus-ctl has not looked at the binlog of $server"
     check_failover
+    run desk docs/failover.md "See what happened" 1
+    prints "is the primary instead of $server"
 
     say "Copy the data of another server"
     # The part purged may have created the user.
@@ -51,7 +61,7 @@ END
     # The options of these servers load the plugin.
     with 's/ INSTALL PLUGIN.*//; s/db4/db3/' run_sql "$server" docs/backup.md "A replica needs purged events" 3
     wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
-    with "s/db1/$server/" run desk docs/failover.md "When the former primary returns" 2
+    with "s/db1/$server/" run desk docs/rejoin.md "A server is held" 1
     check_failover
 }
 

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// A real HAProxy with the configuration of `docs/failover.md`, on free ports of 127.0.0.1. It stops when the last reference is released.
+/// A real HAProxy with the configuration of `docs/after-failover.md`, on free ports of 127.0.0.1. It stops when the last reference is released.
 final class HAProxy: Sendable {
     private static let program = "/usr/sbin/haproxy"
     private static let installed = Task {
@@ -66,7 +66,9 @@ final class HAProxy: Sendable {
                 """
         }
         for (text, replacement) in replacements {
-            guard configuration.contains(text) else { throw CommandFailed(description: "docs/failover.md does not configure \(text)") }
+            guard configuration.contains(text) else {
+                throw CommandFailed(description: "docs/after-failover.md does not configure \(text)")
+            }
             configuration = configuration.replacing(text, with: replacement)
         }
         process = try ChildProcess(
@@ -76,7 +78,7 @@ final class HAProxy: Sendable {
 
     /// The configuration that the manual prints.
     private static func documented() throws -> String {
-        let page = try String(contentsOfFile: Repository.root + "/docs/failover.md", encoding: .utf8)
+        let page = try String(contentsOfFile: Repository.root + "/docs/after-failover.md", encoding: .utf8)
         let section = page.components(separatedBy: "**HAProxy**").last?.components(separatedBy: "**ProxySQL**").first ?? ""
         return section.split(separator: "\n", omittingEmptySubsequences: false).filter { $0.isEmpty || $0.hasPrefix("    ") }
             .map { $0.dropFirst(4) + "\n" }.joined()
