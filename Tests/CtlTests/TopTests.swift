@@ -55,7 +55,10 @@ import Testing
         #expect(lines.count == 24 && lines.allSatisfy { $0.count <= 80 && !$0.contains("\u{1b}") }, "\(lines)")
         #expect(lines.contains("failover  db2 is next; automatic after 5 s"))
         #expect(lines.contains("db2     replica  0 s  0 transactions  8.4.2    100       east  db2:3306"))
-        #expect(lines.filter { $0.hasPrefix("2026") }.map { $0.dropFirst(22) } == ["db3 replicates again", "db1 is the primary", "db3 is closed"])
+        #expect(
+            lines.filter { $0.hasPrefix("2026") }.map { $0.dropFirst(22) } == [
+                "db3 replicates again", "db1 is the primary", "db3 is closed",
+            ])
         #expect(lines[22].wholeMatch(of: /reports.*x… +n2 +gone +since 2026-01-31T10:20:30Z/) != nil && lines[23] == "… 200 more lines")
     }
 
@@ -70,7 +73,7 @@ import Testing
         let lines = try screen(answer, servers)
         #expect(lines.contains("failover     no server is next; paused: the cluster is in maintenance"), "\(lines)")
         #expect(lines.contains("maintenance  90 min left: new disks") && lines.contains("db3: in maintenance, 90 min left: new disks"))
-        #expect(lines.count { $0.starts(with: /(n|db)[1-3] /) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
+        #expect(lines.count { $0.starts(with: /(n|db)[1-3]\s/) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
     }
 
     @Test func `all members are asked, also those that were not named`() {
