@@ -65,14 +65,14 @@ import Testing
     @Test func `maintenance and alerts take the place of replicas, not of members and servers`() throws {
         var (answer, servers) = (status("n1"), servers())
         answer.maintenance = [nil, "db3"].map {
-            MaintenanceStatus(server: $0, since: "", until: "", secondsLeft: 5400, reason: "new disks", by: nil)
+            MaintenanceStatus(server: $0, since: "", until: "noon", secondsLeft: 5400, reason: "new disks", by: nil)
         }
         answer.alerts = [AlertAnswer(code: "disk_space", message: "the disk is full", hint: "Free space.")]
         answer.replicas = [replica(lag: 0)]
         (servers.next, servers.paused) = (nil, "the cluster is in maintenance")
         let lines = try screen(answer, servers)
-        #expect(lines.contains("failover     no server is next; paused: the cluster is in maintenance"), "\(lines)")
-        #expect(lines.contains("maintenance  90 min left: new disks") && lines.contains("db3: in maintenance, 90 min left: new disks"))
+        #expect(lines.contains("failover  no server is next; paused: the cluster is in maintenance"), "\(lines)")
+        for name in ["the cluster", "db3"] { #expect(lines.contains("\(name) is in maintenance until noon (1h30m): new disks")) }
         #expect(lines.count { $0.starts(with: /(n|db)[1-3]\s/) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
     }
 

@@ -29,9 +29,6 @@ struct TopText {
         table.add(["log", "committed to \(status.commitIndex), \(Wording.rate(view.transactionsPerSecond))"])
         for (name, value) in StatusText.upstreamRows(status) { table.add([name, value]) }
         if let failover = view.failover { table.add(["failover", Self.text(failover)]) }
-        for maintenance in status.maintenance ?? [] where maintenance.server == nil {
-            table.add(["maintenance", "\(Self.rest(of: maintenance)): \(maintenance.reason)"])
-        }
         let state = view.outcome == .success ? palette.good("healthy") : palette.bad("degraded")
         return ["cluster \(status.clusterID ?? Wording.absent): \(state)"] + table.lines
     }
@@ -42,12 +39,6 @@ struct TopText {
         guard failover.automatic else { return next + "not automatic" }
         if let reason = failover.paused { return next + "paused: \(reason)" }
         return next + "automatic" + (failover.settings.map { " after \($0.detectAfter) s" } ?? "")
-    }
-
-    /// `90 min left`.
-    private static func rest(of maintenance: MaintenanceStatus) -> String {
-        let minutes = maintenance.secondsLeft / 60
-        return minutes < 2 ? "\(maintenance.secondsLeft) s left" : minutes < 120 ? "\(minutes) min left" : "\(minutes / 60) h left"
     }
 
     private var members: [String] {
@@ -83,7 +74,7 @@ struct TopText {
         }
     }
 
-    /// The MySQL servers, and below them what is wrong there.
+    /// The MySQL servers, and below them what is in maintenance, and what is wrong.
     private func servers(columns: Int) -> [String] {
         guard !view.servers.isEmpty else { return [] }
         var table = Table(["SERVER", "ROLE", "LAG", "MISSING", "VERSION", "PRIORITY", "ZONE", "ADDRESS"])
@@ -93,9 +84,7 @@ struct TopText {
                 server.version ?? Wording.absent, "\(server.priority)", server.zone ?? Wording.absent, server.address,
             ])
         }
-        let maintenance = (view.status.maintenance ?? []).compactMap { maintenance in
-            maintenance.server.map { Wording.brief("\($0): in maintenance, \(Self.rest(of: maintenance)): \(maintenance.reason)") }
-        }
+        let maintenance = (view.status.maintenance ?? []).map(\.line)
         let problems = ServerTable(servers: view.servers, alerts: view.status.alerts).problems
         return table.lines + (maintenance + problems).flatMap { Wording.wrapped($0, columns: columns) }
     }
