@@ -17,15 +17,16 @@ extension Node {
         let state = snapshot.state
         let role = consensus.currentRole
         let view = clusterView()
-        var status = StatusAnswer(
+        var answer = StatusAnswer(
             version: kingbusVersion, featureLevel: state.settings.featureLevel.rawValue, clusterID: "\(state.clusterID)",
             node: identity.name, leader: view.leader, term: role.term,
             commitIndex: max(role.commitIndex, state.index), appliedIndex: state.index, serverID: state.serverID,
             serverUUID: "\(state.serverUUID)", executedGTIDSet: "\(state.executed)", purgedGTIDSet: "\(snapshot.purged)",
             alerts: alerts(view), members: view.members,
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
-        status.goneReplicas = goneReplicas(view, state)
-        return status
+        answer.maintenance = maintenanceAnswer().maintenance
+        answer.goneReplicas = goneReplicas(view, state)
+        return answer
     }
 
     func replicasAnswer() -> ReplicasAnswer { ReplicasAnswer(replicas: clusterView().replicas) }
