@@ -55,11 +55,17 @@ import Testing
         #expect(lines.count == 24 && lines.allSatisfy { $0.count <= 80 && !$0.contains("\u{1b}") }, "\(lines)")
         #expect(lines.contains("failover  db2 is next; automatic after 5 s"))
         #expect(lines.contains("db2     replica  0 s  0 transactions  8.4.2    100       east  db2:3306"))
-        #expect(
-            lines.filter { $0.hasPrefix("2026") }.map { $0.dropFirst(22) } == [
-                "db3 replicates again", "db1 is the primary", "db3 is closed",
-            ])
-        #expect(lines[22].wholeMatch(of: /reports.*x… +n2 +gone +since 2026-01-31T10:20:30Z/) != nil && lines[23] == "… 200 more lines")
+        #expect(lines.contains("changed   2026-01-31T10:20:30Z: db1 is the primary"))
+        #expect(lines[18].wholeMatch(of: /reports.*x… +n2 +gone +since 2026-01-31T10:20:30Z/) != nil && lines[19] == "… 200 more lines")
+        #expect(lines[22] == "2026-01-31T10:20:30Z  db3 replicates again")
+    }
+
+    @Test func `an upstream that is stopped for a change of the primary is not to be started by a person`() throws {
+        var answer = status("n1")
+        (answer.upstream.state, answer.upstream.host) = (.stopped, "db1")
+        #expect(try screen(answer, servers()).contains { $0.contains("upstream start") })
+        answer.alerts = [AlertAnswer(code: "no_primary", message: "there is no primary", hint: "")]
+        #expect(try !screen(answer, servers()).contains { $0.contains("upstream start") })
     }
 
     @Test func `maintenance and alerts take the place of replicas, not of members and servers`() throws {

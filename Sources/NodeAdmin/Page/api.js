@@ -76,6 +76,7 @@ const lag = ({ lag_seconds: seconds }) => seconds == null ? null : seconds > 1 ?
 
 /** How long ago a time of the API was. */
 const age = text => time(Math.max(0, seen.now - Date.parse(text) / SECOND));
+const ago = text => seen.now - Date.parse(text) / SECOND < 2 ? "just now" : `${age(text)} ago`;
 const timeOf = event => Date.parse(event.time) / SECOND;
 const primaryChanges = () => seen.events.filter(({ kind }) => kind === "promoted");
 

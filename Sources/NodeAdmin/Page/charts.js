@@ -99,5 +99,5 @@ function renderCharts({ upstream, executed_gtid_set: executed, leader, node }) {
       detail: upstreamAddress(upstream) || upstream.reason || "none is set" }),
     chart({ title: "Slowest replica", field: "replica_lag_seconds", text: time, least: 4, isPeak: true,
       now: shown(slowest, time), level: slowest >= LAGGING ? "warn" : null, describe: sample => sample.slowest_replica,
-      detail: slowest == null ? "none is connected" : slowest ? seen.samples.at(-1).slowest_replica || "" : "none is behind" }));
+      detail: slowest == null ? "no lag is known" : slowest ? seen.samples.at(-1).slowest_replica || "" : "none is behind" }));
 }

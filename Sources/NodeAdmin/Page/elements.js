@@ -114,7 +114,7 @@ const LONGEST_WORD = 300;
 
 /** A GTID set, or its size if it is long. */
 function briefSet(set) {
-  if (set.length <= LONGEST_WORD) return h("code", {}, set || "nothing");
+  if (set.length <= LONGEST_WORD) return set ? set.split(",").map(part => h("p", {}, h("code", {}, part.trim()))) : "nothing";
   const servers = new Set(set.split(",").map(part => part.trim().split(":")[0])).size;
   return `${plural(transactions(set), "transaction")} of ${plural(servers, "server")}`;
 }

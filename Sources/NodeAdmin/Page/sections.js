@@ -18,7 +18,8 @@ function findings({ alerts, members, upstream, replicas }) {
       add(`${member.name}: ${text}`, "If this happens often, check the disk.");
     }
   }
-  if (!isKnown("upstream_") && upstream.state === "stopped" && upstream.host) {
+  // During a change of the primary, Kingbus stops and starts the upstream itself.
+  if (!isKnown("upstream_") && !isKnown("no_primary") && upstream.state === "stopped" && upstream.host) {
     add("Nothing is read from the upstream: it is stopped", "To start it, run: kingbus-ctl upstream start");
   } else if (!upstream.host && !upstream.reason) {
     add("No upstream is set", "Name the server to read from: kingbus-ctl upstream set mysql://user@host:3306");
@@ -80,7 +81,7 @@ function historySection() {
   const items = shown.map(event => {
     const { kind, message, by, seconds, hook_failure: failure } = event, date = new Date(event.time);
     const isRecent = seen.now - timeOf(event) < 86400;
-    const day = isRecent ? `${age(event.time)} ago` : date.toLocaleDateString("en", { day: "numeric", month: "short", year: "numeric" });
+    const day = isRecent ? ago(event.time) : date.toLocaleDateString("en", { day: "numeric", month: "short", year: "numeric" });
     const details = joined(kind === "promoted" && seconds != null && `the change took ${time(seconds)}`, by && `by ${by}`);
     return h("li", {}, h("time", { datetime: event.time, title: event.time }, clock(timeOf(event), true), h("small", {}, day)),
       h("div", {}, h("p", { class: levels[kind] }, brief(message)), details ? h("small", {}, details) : null,
@@ -147,6 +148,6 @@ function refusedSection({ refused }) {
   const [shown, more] = shortened("refused", refused, MOST_ROWS), title = "Refused in the last hour";
   const rows = shown.map(({ user, host, address, node, last, count, reason }) => h("tr", {},
     h("th", { scope: "row" }, `${user || "unknown"}@${host || address}`, h("small", {}, `at ${node}`)),
-    h("td", {}, `${age(last)} ago`, h("small", {}, plural(count, "time"))), h("td", {}, brief(reason))));
+    h("td", {}, ago(last), h("small", {}, plural(count, "time"))), h("td", {}, brief(reason))));
   return [h("h2", {}, title), table(title, [["Reader"], ["Last time"], ["Reason", "text"]], rows), more];
 }

@@ -140,7 +140,7 @@ function renderWires() {
   }));
 }
 
-const CAUSES = { request: "on request", silence: "no answer", loss: "it had lost transactions", stuck: "it could not commit",
+const CAUSES = { request: "on request", silence: "it did not answer", loss: "it had lost transactions", stuck: "it could not commit",
   adoption: "promoted by hand" };
 
 function failoverFacts() {
@@ -157,8 +157,8 @@ function failoverFacts() {
       : fact("Automatic failover", "Off", "", "a person replaces the primary"),
     next ? fact("Next primary", next, "", servers.find(({ name }) => name === next)?.choice)
       : fact("Next primary", primary.server ? "None" : "–", primary.server && "warn", primary.server && "no server can take over now"),
-    change ? fact("Last change", `${change.from} → ${change.to}`, "", joined(`${age(change.time)} ago`, CAUSES[change.cause] || change.cause))
-      : fact("Last change", "None", "", "in the history"),
+    change ? fact("Last change", `${change.from} → ${change.to}`, "", joined(ago(change.time), CAUSES[change.cause]?.replace(/^it/, () => change.from) || change.cause))
+      : fact("Last change", "None", "", "as far as the history reaches"),
     fact("Maintenance", scope || "None", scope && "warn", maintenance.slice(0, 2).map(({ server, seconds_left: left, reason }) =>
       joined(maintenance.length > 1 && (server ?? "cluster"), `${time(left)} left`, reason)))];
 }

@@ -122,7 +122,8 @@ struct ClusterPicture {
                 alerts.append(Self.alert(member, address, source.failure, isHeard: member.reachable && member.name != status.node))
             }
         }
-        if let host = status.upstream.host, status.upstream.state == .stopped {
+        // During a change of the primary, Kingbus stops and starts the upstream itself.
+        if let host = status.upstream.host, status.upstream.state == .stopped, !alerts.contains(where: { $0.has(.noPrimary) }) {
             alerts.append(
                 AlertAnswer(
                     code: "upstream_stopped", message: "the upstream \(host) is stopped",

@@ -10,8 +10,8 @@ final class ClusterPoll: Sendable {
     static let silence = 1.5
     /// If a report is late, the node is asked again after this time.
     private static let shortInterval = Duration.milliseconds(300)
-    /// So many events of the history fit into 24 rows, beside three nodes and three servers.
-    private static let maxEvents = 3
+    /// The last change of the primary is looked for among so many events.
+    private static let maxEvents = 50
 
     private let client: AdminClient
     private let picture: Mutex<ClusterPicture>

@@ -15,7 +15,7 @@ struct TopText {
         // The rest of the last answer is out of date.
         guard view.silentSeconds == nil else { return Self.fitted([summary, members], rows: rows) }
         let main = [summary, members, alerts(columns: columns), servers(columns: columns)]
-        return Self.fitted(main, optional: [history, consumers, replicas], rows: rows)
+        return Self.fitted(main, optional: [consumers, replicas, history], rows: rows)
     }
 
     // MARK: - Parts
@@ -29,6 +29,9 @@ struct TopText {
         table.add(["log", "committed to \(status.commitIndex), \(Wording.rate(view.transactionsPerSecond))"])
         for (name, value) in StatusText.upstreamRows(status) { table.add([name, value]) }
         if let failover = view.failover { table.add(["failover", Self.text(failover)]) }
+        if let change = view.history.last(where: { $0.kind.rawValue == HistoryEvent.Kind.promoted.rawValue }) {
+            table.add(["changed", "\(change.time): \(change.message)" + (change.cause.map { " (\($0))" } ?? "")])
+        }
         let state = view.outcome == .success ? palette.good("healthy") : palette.bad("degraded")
         return ["cluster \(status.clusterID ?? Wording.absent): \(state)"] + table.lines
     }
@@ -89,11 +92,13 @@ struct TopText {
         return table.lines + (maintenance + problems).flatMap { Wording.wrapped($0, columns: columns) }
     }
 
+    private static let maxEvents = 10
+
     /// The latest event comes first.
     private var history: [String] {
         guard !view.history.isEmpty else { return [] }
         var table = Table(["TIME", "EVENT"])
-        for event in view.history.reversed() {
+        for event in view.history.suffix(Self.maxEvents).reversed() {
             table.add([event.time, Wording.brief(event.message) + (event.by.map { " (by \($0))" } ?? "")])
         }
         return table.lines
