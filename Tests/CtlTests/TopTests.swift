@@ -73,7 +73,7 @@ import Testing
         answer.maintenance = [nil, "db3"].map {
             MaintenanceStatus(server: $0, since: "", until: "noon", secondsLeft: 5400, reason: "new disks", by: nil)
         }
-        answer.alerts = [AlertAnswer(code: "disk_space", message: "the disk is full", hint: "Free space.")]
+        answer.alerts = Array(repeating: AlertAnswer(code: "disk_space", message: "the disk is full", hint: "Free space."), count: 2)
         answer.replicas = [replica(lag: 0)]
         (servers.next, servers.paused) = (nil, "the cluster is in maintenance")
         let lines = try screen(answer, servers)

@@ -6,6 +6,7 @@ import NodeBase
 import NodeConsensus
 import NodeFailover
 import NodeUpstream
+import Synchronization
 
 /// What this node remembers of the last hour.
 extension Node {
@@ -17,7 +18,10 @@ extension Node {
 
         var sample = LoadSample(time: time)
         sample.upstreamLagSeconds = view.upstream.lagSeconds
-        let lags = appliedLags(state) + replicas.compactMap { replica in replica.lagSeconds.map { (replica.shownName, $0) } }
+        var lags = appliedLags(state)
+        for replica in replicas {
+            if let seconds = replica.lagSeconds { lags.append((replica.shownName, seconds)) }
+        }
         if let slowest = lags.max(by: { $0.seconds < $1.seconds }) {
             sample.replicaLagSeconds = slowest.seconds
             sample.slowestReplica = slowest.seconds > 0 ? slowest.name : nil
@@ -35,7 +39,7 @@ extension Node {
                 answer.facts.channel?.delaySeconds == 0
             else { return nil }
             let seconds = answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds
-            return (server.name, Double(seconds))
+            return (name: server.name, seconds: Double(seconds))
         }
     }
 
