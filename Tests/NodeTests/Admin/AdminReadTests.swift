@@ -11,13 +11,15 @@ import Testing
         #expect(
             reply.text == """
                 {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,"cluster_id":"c1","commit_index":42,\
-                "executed_gtid_set":"u:1-5","feature_level":1,"leader":null,"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
+                "executed_gtid_set":"u:1-5","feature_level":1,"gone_replicas":[{"address":"127.0.0.1","last_seen":"2026-01-31T10:20:30Z",\
+                "name":"repl@127.0.0.1","node":"n1","server_id":2,"server_uuid":"u2","user":"repl"}],\
+                "leader":null,"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
                 "disk_free_bytes":1,"disk_stalled_seconds":null,"feature_level":null,"match_index":42,"mysql":"127.0.0.1:3307","name":"n1","peer":"127.0.0.1:7707",\
                 "reachable":true,"role":"leader","silent_seconds":null,"version":"1.0"}],"node":"n1","purged_gtid_set":"",\
                 "refused":[{"address":"10.0.0.9","code":1236,"count":2,"first":"2026-01-31T10:20:30Z","host":"db7",\
                 "last":"2026-01-31T10:20:40Z","node":"n2","reason":"r","server_id":7,"server_uuid":null,"user":"repl"}],\
                 "replicas":[{"acknowledged_gtid":null,"address":"127.0.0.1:5000","id":7,"lag_seconds":0.5,"lag_transactions":0,\
-                "node":"n1","sent_gtid":null,"server_id":2,"server_uuid":"u2","since":"2026-01-31T10:20:30Z","state":"waiting","user":"repl"}],\
+                "name":"db2","node":"n1","sent_gtid":null,"server_id":2,"server_uuid":"u2","since":"2026-01-31T10:20:30Z","state":"waiting","user":"repl"}],\
                 "server_id":1,"server_uuid":"u1","term":3,"upstream":{"errant_gtid_set":"","host":"db1","lag_bytes":0,"lag_seconds":0,\
                 "missing_gtid_set":"","port":3306,"reason":null,"semi_sync":true,"server_id":3,"server_uuid":"u3",\
                 "state":"running"},"version":"1.0"}
@@ -41,6 +43,12 @@ import Testing
                 [{"began_at":"2026-01-31T10:20:30Z","bytes":4096,"first_index":1,"gtid_set_before":"","path":"segments/00000000000000000001.binlog"}]
 
                 """)
+    }
+
+    @Test func `samples are asked for after a time, which must be a number`() async throws {
+        let fixture = AdminFixture()
+        #expect(try await fixture.ask(.get, "/v1/samples?after=7").decoded(as: SamplesAnswer.self).samples.map(\.time) == [8])
+        for text in ["-1", "1.5", "now"] { #expect(try await fixture.ask(.get, "/v1/samples?after=\(text)").status == 400) }
     }
 
     @Test func `metrics are text, grouped by name`() async throws {

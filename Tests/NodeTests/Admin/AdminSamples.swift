@@ -82,6 +82,8 @@ enum AdminSamples {
     static let status = {
         var answer = plainStatus
         answer.maintenance = []
+        answer.replicas[0].name = "db2"
+        answer.goneReplicas = [GoneReplica(plainStatus.replicas[0], lastSeen: "2026-01-31T10:20:30Z")]
         return answer
     }()
 

@@ -25,6 +25,7 @@ extension Node {
             alerts: alerts(view), members: view.members,
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
         answer.maintenance = maintenanceAnswer().maintenance
+        answer.goneReplicas = goneReplicas(view, state)
         return answer
     }
 
