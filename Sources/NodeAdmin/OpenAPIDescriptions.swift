@@ -117,7 +117,7 @@ enum OpenAPIDescriptions {
         "refusal": "Why the primary would stay. Otherwise null.",
         "FailoverPlan.servers": "All servers but the primary, ordered by name.",
         "writes": "The 20 oldest writes at the primary that have lasted a second or more. They would delay the change, or fail in it.",
-        "FailoverPlan.warning": "Why the writes are not known. Otherwise null.",
+        "FailoverPlan.warning": "Why commits can be lost in the change, or why the list of writes may be incomplete.",
         "ServerChoice.name": "The server's name.",
         "ServerChoice.reason": "Why it would become the primary, or why not.",
         "LongWrite.id": "The session's number at the primary.",

@@ -77,7 +77,7 @@ package struct FailoverPlan: Codable, Hashable, Sendable {
     package var servers: [ServerChoice]
     /// Writes at the primary that have lasted a second or more, the oldest first. They delay a planned change, or fail in it.
     package var writes: [LongWrite]
-    /// Why ``writes`` may be incomplete.
+    /// Why commits can be lost in the change, or why ``writes`` may be incomplete.
     @Nullable package var warning: String?
 
     package init(next: String?, refusal: String?, servers: [ServerChoice], writes: [LongWrite] = [], warning: String? = nil) {

@@ -258,6 +258,8 @@ extension ClusterSettings {
             failover[target] != nil
         else { return false }
         primary.target = target
+        // This ends an adoption, in which no other server may be chosen.
+        if primary.cause == .adoption { primary.cause = .request }
         failover.primary = primary
         return true
     }
@@ -267,8 +269,7 @@ extension ClusterSettings {
         guard failover[name] != nil, failover.openPrimary?.name != name,
             redirectPrimary(to: name, of: epoch) || closePrimary(of: epoch, because: .request, to: name, at: now)
         else { return false }
-        // Older members cannot read this cause.
-        if featureLevel >= .five { failover.primary?.cause = .adoption }
+        failover.primary?.cause = .adoption
         return true
     }
 

@@ -24,7 +24,8 @@ extension ObservedServer {
         grants = try Grants(of: connection)
         try readSlowCommits(connection)
         // The status of the binary log waits for as long as a commit waits for the disk.
-        if self["log_bin"] == "ON", slowCommits.isEmpty,
+        areBinlogFiltersKnown = slowCommits.isEmpty
+        if self["log_bin"] == "ON", areBinlogFiltersKnown,
             let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
         {
             for column in ["Binlog_Do_DB", "Binlog_Ignore_DB"] {
@@ -57,26 +58,27 @@ extension ObservedServer {
     /// Asks a primary for its scheduled events. There may be thousands, so ``refresh(over:)`` does not. If the server refuses, or needs too long,
     /// ``events`` keeps its value.
     package mutating func readEvents(over connection: MySQLConnection) throws(ClientError) {
-        guard isPrimary, release >= ServerVersion(8, 0, 26) else { return }
+        guard showsEvents, release >= ServerVersion(8, 0, 26) else { return }
         do throws(ClientError) {
             events = ServerEvents(try connection.query("\(Self.timedSelect) \(ServerEvents.columns)"))
         } catch { guard case .server = error.code else { throw error } }
     }
 
-    private var isPrimary: Bool { !isReadOnly || waitsForACK }
+    /// Only the events of a primary matter. Without the privilege, the list would be empty whatever events there are.
+    private var showsEvents: Bool { (!isReadOnly || waitsForACK) && grants?.hasAnywhere("EVENT") != false }
 
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
         (variables, grants) = (newer.variables, newer.grants)
         events = newer.events ?? events
-        if newer.slowCommits.isEmpty { binlogFilters = newer.binlogFilters }
+        if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
     }
 
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
         let before = executed
         try readVariables(connection)
-        if !isPrimary { events = nil }
+        if !showsEvents { events = nil }
         // The list of all sessions can be long, so it is not read while commits end.
         if !waits { if !isReadOnly, executed == before { try readSlowCommits(connection) } else { slowCommits = [] } }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
@@ -103,13 +105,14 @@ extension ObservedServer {
         let names = variables.keys.filter { !aliases.contains($0) }
         // SHOW VARIABLES would cut long GTID sets.
         let row = try connection.query(
-            "SELECT " + (["gtid_executed", "gtid_owned"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
+            "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
         do {
             executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
             owned = try GTIDSet(parsingOwned: row.text(row: 0, column: 1) ?? "")
+            purged = try GTIDSet(parsing: row.text(row: 0, column: 2) ?? "")
         } catch { throw ClientError(.malformed, at: connection.endpoint, "its GTID sets cannot be read: \(error)") }
         for (index, name) in names.enumerated() {
-            let value = row.text(row: 0, column: index + 2) ?? ""
+            let value = row.text(row: 0, column: index + 3) ?? ""
             let isSwitch = variables[name] == "ON" || variables[name] == "OFF"
             variables[name] = isSwitch && value == "1" ? "ON" : isSwitch && value == "0" ? "OFF" : value
         }
@@ -125,6 +128,13 @@ extension ObservedServer {
         // Without this privilege, the session that waits for an ACK could be hidden.
         let isVisible = release >= ServerVersion(8, 0, 26) && grants?.has("PROCESS") == true
         slowCommits = isVisible ? try connection.query("SHOW PROCESSLIST").slowCommits : []
+        guard !slowCommits.isEmpty else { return }
+        do throws(ClientError) {
+            let rows = try connection.query(
+                "\(Self.timedSelect) SUM_NUMBER_OF_BYTES_WRITE FROM performance_schema.file_summary_by_event_name "
+                    + "WHERE EVENT_NAME = 'wait/io/file/sql/binlog'")
+            if !rows.rows.isEmpty, let bytes = rows.text(row: 0, column: 0).flatMap({ UInt64($0) }) { binlogBytes = bytes }
+        } catch { guard case .server = error.code else { throw error } }
     }
 
     // MARK: - Questions to performance_schema
@@ -187,6 +197,8 @@ extension ResultSet {
         for row in rows.indices {
             let state = text(row: row, column: "State") ?? ""
             guard !state.hasPrefix("Waiting for semi-sync ACK") else { return [] }
+            // The time of an applier is its lag.
+            guard text(row: row, column: "User") != "system user" else { continue }
             guard state == "waiting for handler commit", text(row: row, column: "Time") != "0",
                 let id = text(row: row, column: "Id").flatMap({ UInt64($0) })
             else { continue }

@@ -9,6 +9,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var serverUUID = ""
     package var serverID: UInt32 = 0
     package var executed = GTIDSet()
+    /// The transactions that are not in its binary log.
+    package var purged = GTIDSet()
     /// Transactions that have a GTID and are not committed yet, for example because they wait for an ACK.
     package var owned = GTIDSet()
     /// Whether ordinary clients cannot write.
@@ -22,6 +24,9 @@ package struct ObservedServer: Hashable, Sendable {
     /// The ids of the sessions that are in a commit, with a statement that has lasted a second. It is empty if any commit waits for an ACK, because
     /// the others then wait behind that one. It is also empty if the server has committed something since its last answer over this connection.
     package var slowCommits: Set<UInt64> = []
+    /// The bytes that it has written to binary logs since its start. It is asked only while there are ``slowCommits``, and stays 0 without
+    /// performance_schema.
+    package var binlogBytes: UInt64 = 0
     /// Whether this connection is the spare one that MySQL keeps for administrators, because all others are in use.
     package var isFull = false
     /// Whether semi-synchronous replication is switched on for its commits.
@@ -42,7 +47,9 @@ package struct ObservedServer: Hashable, Sendable {
     package var persisted: [String: String]?
     /// `binlog_do_db` and `binlog_ignore_db`, if they are set.
     package var binlogFilters: [String: String] = [:]
-    /// Nil unless it is a primary: it accepts writes, or its commits wait for ACKs. See ``readEvents(over:)``.
+    /// False if ``binlogFilters`` was not asked for, because that would have waited behind ``slowCommits``.
+    package var areBinlogFiltersKnown = true
+    /// Nil unless it is a primary: it accepts writes, or its commits wait for ACKs. Also nil without the privilege EVENT. See ``readEvents(over:)``.
     package var events: ServerEvents?
     /// Nil if it was not asked.
     package var grants: Grants?

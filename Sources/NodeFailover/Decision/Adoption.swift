@@ -16,6 +16,10 @@ package struct Adoption: Sendable {
         case lacks(GTIDSet)
         /// With the reason, as a clause.
         case unsuitable(String)
+        /// The old primary may have reported commits that neither the cluster nor this server has. With the reason, as a clause.
+        case doubt(String)
+        /// A leader of release 0.4.0 would open another server beside this one.
+        case membersTooOld
     }
 
     private let name: String
@@ -24,6 +28,7 @@ package struct Adoption: Sendable {
     private let doubt: String?
 
     package init(of server: RegisteredServer, _ view: FailoverDecision.View) throws(Refusal) {
+        guard view.featureLevel >= .five else { throw .membersTooOld }
         let decision = FailoverDecision(view)
         guard view.settings.maintenance(of: server.name, at: view.now) == nil else { throw .unsuitable("it is in maintenance") }
         guard let facts = decision.facts[server.name] else {
@@ -32,6 +37,11 @@ package struct Adoption: Sendable {
         guard decision.isPromotedByHand(server.name) else { throw .notPromoted }
         guard view.required.isSubset(of: facts.executed) else { throw .lacks(view.required.subtracting(facts.executed)) }
         if let reason = decision.reasonNotToChoose(server, isNamed: true) { throw .unsuitable(reason) }
+        if let reason = view.doubt, let primary = view.settings.openPrimary {
+            guard let old = decision.observed(primary.name), old.isReadOnly, old.executed.isSubset(of: facts.executed) else {
+                throw .doubt(reason)
+            }
+        }
         (name, epoch, executed, doubt) = (server.name, view.settings.primary?.epoch ?? 0, facts.executed, view.doubt)
     }
 

@@ -10,7 +10,20 @@ extension FailoverDecision {
 
     /// Servers that can become the primary, the best one first.
     package func candidates(besides excluded: Set<String>) -> [String] {
-        ordered(view.settings.servers.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
+        let allowed = view.settings.servers.filter { adopted == nil || $0.name == adopted }
+        return ordered(allowed.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
+    }
+
+    /// The server of an adoption that is under way. Its clients may write while it does not answer Kingbus, so no other one may be chosen.
+    var adopted: String? {
+        guard view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause == .adoption else { return nil }
+        return primary.target
+    }
+
+    /// Whether making this server the primary is an adoption.
+    package func wouldAdopt(_ name: String) -> Bool {
+        guard let server = view.settings[name], let facts = facts[name], name != view.settings.openPrimary?.name else { return false }
+        return isAdopted(server, facts, isNamed: true)
     }
 
     /// Whether a server has everything, or can be expected to have it within seconds.
@@ -50,7 +63,8 @@ extension FailoverDecision {
             return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
-        if isAdopted(server, facts, isNamed: isNamed) { return nil }
+        guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
+        if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }
         guard lostTransactions(of: server, facts).isEmpty else { return "it has lost transactions that it committed itself" }
         let surplus = facts.executed.subtracting(view.log)
         guard surplus.isEmpty || canReturn(server, facts) else {
@@ -75,6 +89,14 @@ extension FailoverDecision {
         let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
         return (isNamed || isTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
             && server.surplus.isEmpty && view.required.isSubset(of: facts.executed)
+    }
+
+    private func reasonNotToAdopt(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
+        // It may lack rows, although it has their GTIDs.
+        guard server.standing != .held || server.isHeldForOwnTransactions else { return "it waits for a person" }
+        guard view.progress[server.name]?.gap.isEmpty != false else { return "it has skipped transactions" }
+        let purged = facts.purged.subtracting(view.log)
+        return purged.isEmpty ? nil : "its binary log no longer has transactions that the cluster needs: \(purged.brief)"
     }
 
     /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.

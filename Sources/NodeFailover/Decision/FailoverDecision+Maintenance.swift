@@ -4,8 +4,12 @@ import MySQLClient
 /// What maintenance takes away from the decision.
 ///
 /// A server in maintenance is not in ``FailoverDecision/facts``, so it is neither changed nor chosen. In maintenance of the cluster, no server is
-/// changed, except to finish a change of the primary: one that a person has asked for, or one that had begun before.
+/// changed, except to finish a change of the primary: one that a person has asked for, or one that had begun before. In both kinds, a former primary
+/// that is still open is fenced.
 extension FailoverDecision {
+    /// For how long after a change during maintenance Kingbus tries to enable scheduled events, in seconds.
+    private static let eventSeconds: UInt64 = 60
+
     var next: Action {
         guard let primary = view.settings.primary, primary.step == .open else { return wanted }
         if view.settings.maintenance.contains(where: { $0.until <= view.now }) { return .change(.endMaintenance) }
@@ -13,7 +17,8 @@ extension FailoverDecision {
         guard let maintenance = view.maintenance(of: "") else { return wanted }
         guard maintenance.epoch >= primary.epoch else { return isComplete(primary) ? .change(.resumeMaintenance) : wanted }
         switch wanted {
-        case .perform, .change(.standing): return .wait(for: "the end of the maintenance")
+        case .perform, .change(.standing):
+            return fenceFormerPrimary ?? finishChange(to: primary, during: maintenance) ?? .wait(for: "the end of the maintenance")
         case let other: return other
         }
     }
@@ -21,16 +26,19 @@ extension FailoverDecision {
     /// Whether Kingbus may bring back a server, or restore its settings.
     func mayTend(_ name: String) -> Bool { view.maintenance(of: "") == nil || name == view.settings.primary?.former }
 
-    /// Whether the new primary is open and runs its events, and nothing more can be done for the former one.
+    /// Whether the new primary is open, and has its settings. This must not depend on steps that can fail for good: until it is true, Kingbus would
+    /// open the server again after a restart.
     private func isComplete(_ primary: PrimaryStep) -> Bool {
         // A server that was promoted by hand is open at once, and gets its settings later.
-        guard let new = facts[primary.server], !new.isYetToBeOpened, new.waitsForACK, new.startsClosed, view.running.isEmpty else {
-            return false
-        }
-        guard stoppedEvents.isEmpty || !view.settings.policy.enablesEvents else { return false }
-        guard let former = view.settings[primary.former], ![.member, .held].contains(former.standing) else { return true }
-        // Its facts are also missing for a moment after each task, but its progress is not.
-        return view.progress[former.name] == nil || view.maintenance(of: former.name) != nil
+        guard let new = facts[primary.server], view.running[primary.server] == nil else { return false }
+        return !new.isYetToBeOpened && new.waitsForACK && new.startsClosed
+    }
+
+    /// What is left of a change during the maintenance: the former primary returns, and events are enabled. Nil if there is nothing to do.
+    private func finishChange(to primary: PrimaryStep, during maintenance: Maintenance) -> Action? {
+        guard maintenance.since <= primary.since else { return nil }
+        if let former = view.settings[primary.former], former.standing != .member, let action = tendOthers() { return action }
+        return view.now < primary.since + Self.eventSeconds ? tendEvents() : nil
     }
 
     /// Holding changes nothing at a server. Without it, a filter that is removed before the maintenance ends would never be noticed.

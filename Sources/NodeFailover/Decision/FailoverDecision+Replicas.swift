@@ -10,7 +10,6 @@ import NodeUpstream
 extension FailoverDecision {
     /// The next step for one of these servers; nil if there is nothing to do.
     func tendOthers() -> Action? {
-        let present = view.settings.primary.flatMap { $0.step == .closed ? nil : $0.server }
         for server in view.settings.servers where server.name != present && view.running[server.name] == nil {
             guard let facts = facts[server.name], mayTend(server.name) else { continue }
             // While there is no primary, hold nothing: this server may have to become the primary again.
@@ -20,8 +19,21 @@ extension FailoverDecision {
             guard !view.resting.contains(server.name) else { continue }
             if let action = server.standing == .member ? keep(server, facts) : bringBack(server, facts) { return action }
         }
+        return fenceFormerPrimary
+    }
+
+    /// The next step that closes a former primary; nil if none is open. Maintenance does not stop this: its clients would wait forever.
+    var fenceFormerPrimary: Action? {
+        for server in view.settings.servers where server.name != present && [.left, .fenced].contains(server.standing) {
+            guard view.running[server.name] == nil, !view.resting.contains(server.name), let facts = observed(server.name), facts.isOpen
+            else { continue }
+            return bringBack(server, facts)
+        }
         return nil
     }
+
+    /// The primary, or the server that is chosen.
+    private var present: String? { view.settings.primary.flatMap { $0.step == .closed ? nil : $0.server } }
 
     private func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String) -> Action {
         .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason))

@@ -57,7 +57,7 @@ package struct FailoverDecision {
         var waitsForHook = false
         /// Whether Kingbus has tried to enable scheduled events just now.
         var areEventsResting = false
-        var featureLevel = FeatureLevel.supported
+        package var featureLevel = FeatureLevel.supported
         /// The address at which replicas connect to this node.
         var address: HostPort?
         /// Seconds since 1970.
@@ -152,6 +152,11 @@ package struct FailoverDecision {
         facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil && !view.isLeftAlone(name) }
     }
 
+    /// The last answer of a server, also if it is in maintenance. Maintenance forbids changes; it must not hide that a server accepts writes.
+    func observed(_ name: String) -> ObservedServer? {
+        view.facts[name].flatMap { view.settings[name]?.reasonToLeaveAlone($0) == nil ? $0 : nil }
+    }
+
     /// What ``next`` would be without maintenance of the cluster.
     var wanted: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
@@ -159,9 +164,15 @@ package struct FailoverDecision {
         case .open: return keepOpen(primary) ?? tendOthers() ?? tendEvents() ?? runningTask ?? .wait(for: "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
-        case .closed: return choose(besides: view.failed) ?? tendOthers() ?? .wait(for: "a server that can become the primary")
+        case .closed:
+            return choose(besides: view.failed) ?? tendOthers() ?? waitForAdopted ?? .wait(for: "a server that can become the primary")
         case .chosen: return prepare(primary)
         }
+    }
+
+    /// Nil unless an adoption is under way.
+    private var waitForAdopted: Action? {
+        adopted.map { .wait(for: "\($0), which was promoted by hand, or a person to name another server") }
     }
 
     private var runningTask: Action? { view.running.keys.min().flatMap(waitForTask) }
@@ -237,20 +248,20 @@ package struct FailoverDecision {
     /// The replicas that accept writes. Former primaries are not among them: their commits wait, and Kingbus closes them.
     private func writableServers(besides excluded: Set<String>) -> [String] {
         view.settings.servers.filter {
-            !excluded.contains($0.name) && [.member, .held].contains($0.standing) && facts[$0.name]?.isReadOnly == false
+            !excluded.contains($0.name) && [.member, .held].contains($0.standing) && observed($0.name)?.isReadOnly == false
         }
         .map(\.name)
     }
 
     /// Whether clients may use a writable replica as their primary. Then it is not for Kingbus to end their writes.
     package func isPromotedByHand(_ name: String) -> Bool {
-        facts[name].map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
+        observed(name).map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
     }
 
     /// What must happen before a server is opened; nil if no other one accepts writes.
     private func closeOthers(besides name: String) -> Action? {
         guard let other = writableServers(besides: [name]).first else { return nil }
-        guard isPromotedByHand(other) || view.resting.contains(other) else {
+        guard isPromotedByHand(other) || view.isLeftAlone(other) || view.resting.contains(other) else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
         }
         return tendOthers() ?? .wait(for: "\(other) to become read-only")
@@ -261,6 +272,8 @@ package struct FailoverDecision {
     private func leave(_ primary: PrimaryStep) -> Action {
         let name = primary.server
         guard let old = facts[name] else {
+            // The hook has not allowed the change, so only the rules of an automatic one can.
+            if view.waitsForHook { return (view.isPrimaryOverdue ? replace(because: .silence) : nil) ?? .wait(for: name) }
             return (view.isPrimarySilent ? replace(because: .request) : nil) ?? .wait(for: name)
         }
         if let wait = waitForTask(of: name) { return wait }
@@ -273,6 +286,10 @@ package struct FailoverDecision {
             return view.isOwnStep || view.stepAge >= Self.lockTimeout ? .change(.keep) : .wait(for: "an earlier change to end")
         }
         if view.waitsForHook { return .wait(for: "the hook before-change") }
+        // The next primary could not be opened.
+        if let other = writableServers(besides: [name]).first(where: view.isLeftAlone) {
+            return .wait(for: "\(other) to become read-only")
+        }
         guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
         guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
         // If the person named a server, only that one can be the next primary.
@@ -303,6 +320,9 @@ package struct FailoverDecision {
             return tendOthers() ?? .wait(for: "\(name) to become read-only")
         }
         let others = candidates(besides: view.failed.union([name]))
+        if let adopted, adopted != name, let wait = waitForAdopted {
+            return others.isEmpty ? tendOthers() ?? wait : .change(.choose(adopted))
+        }
         // A person has named another server while the change waited.
         if others.first == primary.target, self.facts[primary.target]?.isLocked == false,
             !hasEverything(name) || isPromotedByHand(primary.target)
@@ -316,7 +336,7 @@ package struct FailoverDecision {
             if let other = others.first { return .change(.choose(other)) }
         }
         guard let facts, isUsable, !view.resting.contains(name) else {
-            return tendOthers() ?? .wait(for: "\(name), or another server that can become the primary")
+            return tendOthers() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
         }
         if let wait = waitForTask(of: name) { return wait }
         guard view.required.isSubset(of: facts.executed) else {

@@ -20,7 +20,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// For how long a commit has been under way, in seconds.
     private(set) var commitSeconds: UInt64 = 0
     /// For how long a commit has waited for the server itself while no other one has ended, in seconds. A full or hanging disk looks like this,
-    /// and so does the commit of a very large transaction. Time in which commits wait for an ACK or a lock does not count.
+    /// and so does the sync of a very large transaction. Time in which commits wait for an ACK or a lock, or the binary log grows, does not count.
     package private(set) var diskSeconds: UInt64 = 0
     /// For how long a global read lock has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
@@ -38,6 +38,7 @@ package struct ServerProgress: Hashable, Sendable {
     private var slowCommits: Set<UInt64> = []
     private var slowSince = NIODeadline.uptimeNanoseconds(0)
     private var executed = GTIDSet()
+    private var binlogBytes: UInt64 = 0
 
     package init() {}
 
@@ -63,8 +64,11 @@ package struct ServerProgress: Hashable, Sendable {
         owned = owned.intersection(facts.owned)
         if owned.isEmpty { (owned, ownedSince) = (facts.owned, now) }
         commitSeconds = seconds(since: ownedSince)
-        slowCommits = facts.executed == executed ? slowCommits.intersection(facts.slowCommits) : []
-        if slowCommits.isEmpty { (slowCommits, slowSince, executed) = (facts.slowCommits, now, facts.executed) }
+        let hasAdvanced = facts.executed != executed || facts.binlogBytes > binlogBytes
+        slowCommits = hasAdvanced ? [] : slowCommits.intersection(facts.slowCommits)
+        if slowCommits.isEmpty {
+            (slowCommits, slowSince, executed, binlogBytes) = (facts.slowCommits, now, facts.executed, facts.binlogBytes)
+        }
         diskSeconds = seconds(since: slowSince)
         lockedSince = facts.isLocked ? lockedSince ?? now : nil
         lockSeconds = lockedSince.map(seconds) ?? 0

@@ -8,7 +8,8 @@ struct AdoptCommand: CtlCommand {
         abstract: "Goes on with a server that was promoted by hand.",
         discussion: """
             Kingbus closes the old primary, and reads from this server, also what was committed there in the meantime. The server must accept \
-            writes, and have every transaction that the cluster has. Otherwise nothing is changed.
+            writes, and have every transaction that the cluster has. Otherwise nothing is changed. It is also refused if the old \
+            primary may have reported commits that the cluster does not have, or a node still runs 0.4.0.
 
             The command waits until the server is the primary.
 
@@ -37,7 +38,7 @@ struct AdoptCommand: CtlCommand {
         let primary = try await FailoverCommand.Now.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
         guard primary.name == name else {
             throw ClusterError(
-                .failure, "\(primary.name) is the primary instead of \(name), which has failed in the meantime",
+                .failure, "\(primary.name) is the primary instead of \(name), because another server was named in the meantime",
                 hint: "kingbus-ctl servers list shows its problems")
         }
         try await FailoverCommand.Now.waitForWrites(to: name, client, until: deadline)

@@ -21,11 +21,13 @@ struct MaintenanceCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Begins a maintenance, or gives it another end.",
             discussion: """
-                With a name, Kingbus changes nothing at this server, does not choose it, and raises no alert for it. Load balancers send no \
-                readers there. If it is the primary, it is not replaced automatically.
+                With a name, Kingbus changes nothing at this server, and does not choose it. Only alerts about writes remain. Load \
+                balancers send no readers there. If it is the primary, it is not replaced automatically.
 
                 Without a name, Kingbus changes nothing at any server and replaces no primary. A primary that restarts stays read-only. The \
                 cluster still stores and acknowledges commits, and kingbus-ctl failover works.
+
+                In both cases, a task that has begun at a server is finished, and the clients of a replaced primary are disconnected.
 
                 EXAMPLES
                   kingbus-ctl maintenance on db2 --for 2h --reason "new disk"

@@ -23,9 +23,7 @@ extension ServerOverview {
 
     func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         guard case let events = decision.stoppedEvents, !events.isEmpty else { return nil }
-        let privilege = facts.release >= ServerVersion(8, 2, 0) ? "SET_ANY_DEFINER" : "SET_USER_ID"
-        let grant =
-            facts.grants.flatMap { $0.has("SUPER") ? nil : $0.statement(for: [privilege]) }.map { "Run on the primary: \($0). " } ?? ""
+        let grant = Self.grantForEvents(facts).map { "Run on the primary: \($0). " } ?? ""
         let isEnabling = settings.policy.enablesEvents
         return AlertAnswer(
             code: .eventsDisabled,
@@ -33,6 +31,22 @@ extension ServerOverview {
                 + (isEnabling ? failure(at: server) : ""),
             hint: grant + (isEnabling ? "Kingbus tries to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
                 + "Or enable each one there with ALTER DEFINER = … EVENT … ENABLE. If one is not needed, disable it with ALTER EVENT.")
+    }
+
+    /// Shows before a failover that `--enable-events` would not work.
+    func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+        guard settings.policy.enablesEvents, role(of: server) == .primary, let grant = Self.grantForEvents(facts) else { return nil }
+        return AlertAnswer(
+            code: .eventsDisabled, message: "\(server.name) does not let Kingbus see and enable all scheduled events",
+            hint: "Run on the primary: \(grant). "
+                + "If that is not wanted, switch it off with kingbus-ctl failover settings --no-enable-events.")
+    }
+
+    /// The statement that lets Kingbus see events, and enable them with their definers; nil if it can.
+    private static func grantForEvents(_ facts: ObservedServer) -> String? {
+        guard let grants = facts.grants else { return nil }
+        let definer = facts.release >= ServerVersion(8, 2, 0) ? "SET_ANY_DEFINER" : "SET_USER_ID"
+        return grants.statement(for: grants.has("SUPER") ? ["EVENT"] : ["EVENT", definer])
     }
 
     /// The hooks that have failed lately, unless the same event has succeeded since.

@@ -23,17 +23,24 @@ extension ServerOverview {
     }
 
     func alerts(about server: RegisteredServer) -> [AlertAnswer] {
-        guard view.maintenance(of: server.name) == nil else { return [] }
+        guard view.maintenance(of: server.name) == nil else { return alertsInMaintenance(about: server).compactMap(\.self) }
         var alerts = [held(server), login(server)]
         guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
         alerts +=
             isPrimary(server) ? [writes(server, facts), waiting(server, facts), stoppedEvents(server, facts)] : [writable(server, facts)]
-        alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts)]
+        alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts), eventPrivileges(server, facts)]
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
         }
         return alerts.compactMap(\.self)
+    }
+
+    /// Maintenance does not hide that clients cannot write, or that their commits can be lost.
+    private func alertsInMaintenance(about server: RegisteredServer) -> [AlertAnswer?] {
+        guard let facts = view.facts[server.name] else { return isPrimary(server) ? [login(server), unknown(server)] : [] }
+        if let alert = other(server, facts) { return isPrimary(server) ? [alert] : [] }
+        return isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]
     }
 
     /// The last failure of a task for a server, as the end of a message.
@@ -112,7 +119,9 @@ extension ServerOverview {
                 "\(server.name) is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
             hint: facts.semiSyncReplicas > 1
                 ? "Switch rpl_semi_sync_replica_enabled off on all other replicas of it."
-                : "Kingbus corrects this by itself while it reads from the primary.")
+                : settings.maintenanceOfPrimary(at: view.now) != nil
+                    ? "Kingbus corrects this by itself after the maintenance."
+                    : "Kingbus corrects this by itself while it reads from the primary.")
     }
 
     /// Why the primary would not be replaced within seconds, although a person expects that.

@@ -54,7 +54,10 @@ extension ServerOverview {
                 }
             return ServerChoice(name: server.name, reason: text)
         }
-        return FailoverPlan(next: next, refusal: refusal, servers: servers)
+        // A planned change waits until the cluster has everything, unless the primary is silent.
+        let doubt = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.doubt : nil
+        let warning = doubt.map { "commits that the primary has reported to clients can be lost: \($0)" }
+        return FailoverPlan(next: next, refusal: refusal, servers: servers, warning: warning)
     }
 
     /// Whether a person has accepted that the primary would not be replaced now.

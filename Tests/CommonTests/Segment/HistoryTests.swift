@@ -61,10 +61,10 @@ struct HistoryTests {
         #expect(settings.history.events.map { "\($0.kind.rawValue) \($0.author)" } == ["leaving ann", "failed ann", "closed "])
     }
 
-    @Test func `while older members exist, a failover and an adoption write nothing that they cannot read`() throws {
+    @Test func `while older members exist, a failover writes nothing that they cannot read`() throws {
         var settings = Self.settings(level: .four)
         Self.replacePrimary(in: &settings)
-        Self.change(&settings) { _ = $0.adoptPrimary("db1", of: 2, at: 1) }
+        Self.change(&settings) { _ = $0.closePrimary(of: 2, because: .request, to: "db1", at: 1) }
         settings.recordMembers(Membership(members: [Self.member("n1")]), at: 1, by: "")
         try settings.checkLevel()
         #expect(settings.failover.primary?.step == .closed && settings.failover.primary?.target == "db1")

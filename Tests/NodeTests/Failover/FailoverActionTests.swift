@@ -62,6 +62,7 @@ import Testing
             { $0.slowCommits = [UInt64($1 / 5)] },
             { $0.slowCommits = $1 == 5 ? [] : [7] },
             { ($0.slowCommits, $0.executed) = ([7], ServerSamples.set("db1:1-\(5 + $1 / 5)")) },
+            { ($0.slowCommits, $0.binlogBytes) = ([7], UInt64($1 / 5)) },
             { facts, _ in (facts.owned, facts.isLocked) = (ServerSamples.set("db1:11"), true) },
         ]
         for answer in answers { #expect(overview(seconds: 12, answer: answer).decision.next == .wait(for: "")) }
@@ -115,6 +116,20 @@ import Testing
         #expect(overview.decision.stoppedEvents == [all[1999]] && overview.decision.next == .wait(for: ""))
     }
 
+    @Test(arguments: [false, true])
+    func `missing privileges for events are an alert only if Kingbus is to enable events`(enables: Bool) {
+        let overview = ServerSamples.overview({ $0.failover.policy.enablesEvents = enables })
+        var facts = ServerSamples.facts("db2")
+        facts.grants = Grants(["GRANT PROCESS ON *.* TO `k`@`%`"])
+        let hint = overview.eventPrivileges(overview.settings["db2"]!, facts)?.hint ?? ""
+        #expect(hint.contains("GRANT EVENT, SET_ANY_DEFINER ON") == enables)
+    }
+
+    @Test func `a server whose binlog filters are not known is not chosen`() {
+        let overview = ServerSamples.overview(seen: { $0.facts["db2"]!.areBinlogFiltersKnown = false })
+        #expect(overview.decision.candidates(besides: ["db1"]) == ["db3"])
+    }
+
     // MARK: - Adoption
 
     /// A person has promoted db2, and written there.
@@ -137,8 +152,39 @@ import Testing
         }
     }
 
+    @Test func `a server is not adopted if rows may be missing, or during an upgrade`() {
+        #expect(throws: Adoption.Refusal.doubt("d")) { try adoption { $0.doubt = "d" } }
+        #expect(throws: Adoption.Refusal.membersTooOld) { try adoption { $0.featureLevel = .four } }
+        #expect(throws: Adoption.Refusal.self) { try adoption { $0.facts["db2"]!.purged = ServerSamples.set("db2:1") } }
+        let held = ServerSamples.settings { _ = $0.setStanding(.held, of: "db2", reason: "it may have left out changes") }
+        #expect(throws: Adoption.Refusal.unsuitable("it waits for a person")) { try adoption { $0.settings = held.failover } }
+        let upgrading = ServerSamples.overview(seen: { view in
+            view.featureLevel = .four
+            view.facts["db2"]!.isReadOnly = false
+            view.facts["db2"]!.channels = []
+        })
+        #expect(throws: AdminError.self) { try upgrading.check(FailoverRequest(to: "db2", force: true)) }
+    }
+
+    @Test(arguments: ["", "db2", "db3"])
+    func `only a person replaces an adopted server that does not answer`(chosen: String) {
+        var settings = ServerSamples.settings()
+        _ = settings.adoptPrimary("db2", of: 1, at: 1)
+        _ = settings.choosePrimary(chosen, of: 2, at: 1)
+        var view = ServerSamples.overview().view
+        (view.settings, view.facts, view.stepAge) = (settings.failover, ["db3": ServerSamples.facts("db3")], 60)
+        #expect(FailoverDecision(view).next == .wait(for: "db2, which was promoted by hand, or a person to name another server"))
+        _ = settings.redirectPrimary(to: "db3", of: 2)
+        view.settings = settings.failover
+        let expected: FailoverDecision.Action = chosen == "db3" ? .perform(.endReplication, on: "db3") : .change(.choose("db3"))
+        #expect(FailoverDecision(view).next == expected)
+    }
+
     @Test func `the old primary stays open if it has committed more since the check`() throws {
-        let adoption = try adoption { $0.doubt = "d" }
+        let adoption = try adoption { view in
+            view.doubt = "d"
+            view.facts["db1"]!.isReadOnly = true
+        }
         var settings = ServerSamples.settings()
         let results = ["db1:1-11", "db1:1-10"].map { adoption.apply(to: &settings, required: ServerSamples.set($0), at: 1) }
         #expect(results == [false, true])

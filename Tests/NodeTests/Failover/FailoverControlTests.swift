@@ -101,7 +101,7 @@ import Testing
     }
 
     @Test func `a server in maintenance is not chosen, raises no alert, and gets no readers`() {
-        let overview = Self.overview(Self.maintain("db2")) { $0.facts["db2"]!.isReadOnly = false }
+        let overview = Self.overview(Self.maintain("db2")) { $0.facts["db2"]!.channels = [] }
         #expect(overview.alerts == [] && overview.answer.next == "db3" && overview.answer.servers[1].choice == "it is in maintenance")
         let check = HealthCheck(settings: overview.settings, log: overview.view.log, now: 10_000)
         #expect(check.reasonNotToRead(from: "db2", maxLag: nil) == "it is in maintenance")
@@ -128,22 +128,72 @@ import Testing
         let changed = Self.maintain("", then: ServerSamples.replace)
         func unopened(_ view: inout FailoverDecision.View) { view.facts["db2"]!.channels = [ReplicationChannel()] }
         #expect(Self.next(changed, seen: unopened) == .perform(.open, on: "db2"))
-        let returning = Self.next(changed) {
-            ServerSamples.replaced(&$0)
-            $0.progress["db1"] = ServerProgress()
-        }
-        #expect(returning == .perform(.replicate(gettingBack: GTIDSet()), on: "db1"))
-        // The former primary does not answer.
-        let complete = Self.next(changed) {
-            ServerSamples.replaced(&$0)
-            $0.facts["db1"] = nil
-        }
-        #expect(complete == .change(.resumeMaintenance))
+        #expect(Self.next(changed, seen: ServerSamples.replaced) == .change(.resumeMaintenance))
         let resumed: Change = {
             changed(&$0)
             _ = FailoverDecision.Change.resumeMaintenance.apply(to: &$0, epoch: 2, at: 10_000)
         }
-        #expect(Self.next(resumed, seen: unopened) == .wait(for: "the end of the maintenance"))
+        #expect(Self.next(resumed, seen: ServerSamples.replaced) == .perform(.replicate(gettingBack: GTIDSet()), on: "db1"))
+        let restarted = Self.next(resumed) {
+            unopened(&$0)
+            $0.facts["db1"] = nil
+        }
+        #expect(restarted == .wait(for: "the end of the maintenance"))
+    }
+
+    @Test(arguments: ["", "db1"])
+    func `a former primary is fenced in maintenance, and does not return`(server: String) {
+        let left: Change = {
+            ServerSamples.replace(&$0)
+            $0.failover.begin(Maintenance(server: server, since: 2, until: 10_001, reason: "work", epoch: 2))
+        }
+        let fenced: Change = {
+            left(&$0)
+            _ = $0.setStanding(.fenced, of: "db1")
+        }
+        let open: Seen = {
+            ServerSamples.replaced(&$0)
+            $0.facts["db1"] = ServerSamples.facts("db1")
+        }
+        #expect(Self.next(left, seen: open) == .change(.standing(.fenced, of: "db1")))
+        #expect(Self.next(fenced, seen: open) == .perform(.fence, on: "db1"))
+        #expect(Self.next(fenced, seen: ServerSamples.replaced) == .wait(for: server.isEmpty ? "the end of the maintenance" : ""))
+    }
+
+    @Test func `no server is opened while one in maintenance accepts writes`() {
+        let promoted = Self.overview(Self.maintain("db2")) {
+            Self.silent(&$0)
+            $0.facts["db2"]!.isReadOnly = false
+            $0.facts["db2"]!.channels = []
+        }
+        #expect(promoted.decision.next == .wait(for: "") && promoted.alerts.contains { $0.has(.serverWritable) })
+        let writable = Self.next(Self.maintain("db2")) {
+            Self.restarted(&$0)
+            $0.facts["db2"]!.isReadOnly = false
+        }
+        #expect(writable == .wait(for: "db2 to become read-only"))
+    }
+
+    @Test func `maintenance of the primary does not hide that it is gone, or that commits can be lost`() {
+        #expect(Self.overview(Self.maintain("db1"), seen: Self.silent).alerts.contains { $0.has(.primaryGone) })
+        let weak = Self.overview(Self.maintain("db1")) { $0.facts["db1"]!.waitsForACK = false }
+        #expect(weak.alerts.contains { $0.has(.primarySemiSync) })
+    }
+
+    @Test func `silence before the hook has allowed a change is judged as in an automatic failover`() {
+        func action(doubt: String?) -> FailoverDecision.Action {
+            Self.next({ _ = $0.leavePrimary(to: "", at: 1) }) {
+                Self.silent(&$0)
+                ($0.waitsForHook, $0.doubt) = (true, doubt)
+            }
+        }
+        #expect(action(doubt: nil) == .change(.close(.silence)) && action(doubt: "d") == .wait(for: "db1"))
+    }
+
+    @Test func `a forced dry run warns if commits can be lost`() throws {
+        let overview = Self.overview(seen: { $0.doubt = "d" })
+        #expect(try overview.plan(for: FailoverRequest(force: true)).warning?.hasSuffix("can be lost: d") == true)
+        #expect(try overview.plan(for: FailoverRequest()).warning == nil)
     }
 
     @Test func `maintenance needs a known server, an end within a week, and a reason`() throws {

@@ -23,9 +23,13 @@ struct ControlRules {
         let isFinishing = settings.maintenance.contains { $0.server.isEmpty && $0.epoch < primary.epoch }
         switch action {
         case .perform(let task, let name):
+            let standing = settings[task.owner(at: name)]?.standing
+            if task == .fence, standing == .fenced { return nil }
             if isInMaintenance(name), primary.step != .leaving || primary.server != name {
                 return "\(name) is in maintenance: \(task.name)"
             }
+            let isReturning = task.owner(at: name) == primary.former && standing != .member
+            if isReturning, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
         case .change(.close(let cause, _, _)) where cause.isAutomatic:
             if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
@@ -35,6 +39,7 @@ struct ControlRules {
             let count = automaticChanges.count { $0 + 3600 > now }
             return count >= settings.policy.maxPerHour ? "the primary is replaced after \(count) changes within an hour" : nil
         case .change(.choose(let name)):
+            if primary.cause == .adoption, name != primary.target { return "\(name) is chosen while \(primary.target) is adopted" }
             return isInMaintenance(name) ? "\(name) is chosen in maintenance" : primary.step == .closed ? zoneViolation(name, primary) : nil
         case .wait(for: "the end of the maintenance"):
             let isClosed = !isOpened && view.facts[primary.server]?.isYetToBeOpened == true

@@ -289,8 +289,6 @@ final class FailoverSimulation {
         }
         guard case .open = change else { return }
         for name in view.facts.keys where isReplica(name) && answers[name]?.facts.isReadOnly == false {
-            // A person may write at a server in maintenance.
-            guard settings.failover.maintenance(of: name, at: wallClock) == nil else { continue }
             fail("a server is opened while \(name) accepts writes")
         }
     }
@@ -559,6 +557,10 @@ final class FailoverSimulation {
         // A person reads the alert about a duplicate server_id some time later.
         for server in servers where now > Self.duration + 30_000_000 { server.serverID = server.number }
         let primary = settings.failover.primary
+        // Only a person gives up an adoption.
+        if let primary, primary.cause == .adoption, now > Self.duration + 20_000_000 {
+            _ = settings.redirectPrimary(to: primary.former, of: primary.epoch)
+        }
         for server in servers where settings.failover[server.name]?.standing == .member && primary?.server != server.name {
             if primary?.step == .open, server.executed.isSubset(of: executed) { server.isReplicating = true }
         }

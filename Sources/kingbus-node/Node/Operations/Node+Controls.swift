@@ -46,7 +46,7 @@ extension Node {
                 plan.writes = try await failover.runningWrites(at: primary).map {
                     LongWrite(id: $0.id, user: $0.user, seconds: $0.seconds, rows: $0.rows, statement: $0.statement)
                 }
-            } catch { plan.warning = "the writes at the primary are not known: \(error)" }
+            } catch { plan.warning = plan.warning ?? "the writes at the primary are not known: \(error)" }
         }
         var answer = FailoverAnswer(epoch: overview.settings.primary?.epoch ?? 0)
         answer.plan = plan

@@ -135,7 +135,7 @@ extension ClusterSettings {
 }
 
 extension AdminError {
-    fileprivate init(_ refusal: Adoption.Refusal, at name: String) {
+    init(_ refusal: Adoption.Refusal, at name: String) {
         switch refusal {
         case .notPromoted:
             self.init(
@@ -149,6 +149,16 @@ extension AdminError {
                     + "mysqlbinlog from a node, and try again.")
         case .unsuitable(let reason):
             self.init(.conflict, code: "no_candidate", message: "\(name) cannot become the primary: \(reason)")
+        case .doubt(let reason):
+            self.init(
+                .conflict, code: "lacks_transactions", message: "\(name) may lack commits that the old primary has reported: \(reason)",
+                hint: "Make the old primary read-only, apply its last transactions on \(name), and try again. "
+                    + "Or accept that they are lost with kingbus-ctl failover --to \(name) --force.")
+        case .membersTooOld:
+            self.init(
+                .conflict, code: "members_too_old",
+                message: "adopting \(name) needs all members to run \(FeatureLevel.five.release) or newer",
+                hint: "Upgrade the other members, and try again.")
         }
     }
 }

@@ -43,11 +43,15 @@ extension Node {
         let overview = serverOverview()
         try overview.check(request)
         let target = request.to ?? ""
+        let adopts = overview.decision.wouldAdopt(target)
         guard primary.step == .open || primary.step == .leaving else {
-            try await step { $0.redirectPrimary(to: target, of: primary.epoch) }
+            try await step { settings in
+                guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
+                return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
+            }
             return FailoverAnswer(epoch: primary.epoch - 1)
         }
-        let closing = FailoverDecision.Change.close(.request, target: target, doubt: overview.view.doubt)
+        let closing = FailoverDecision.Change.close(adopts ? .adoption : .request, target: target, doubt: overview.view.doubt)
         try await step { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }
