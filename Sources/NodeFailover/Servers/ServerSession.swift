@@ -165,7 +165,7 @@ struct ServerSession {
             unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
         } while !isComplete && .now < end && stopper.pause(milliseconds: Self.pollMilliseconds)
         // Once the disk works, these commits get their GTIDs. They must then wait for an ACK, so that the next attempt has the proof for them.
-        guard try isComplete || run("SHOW PROCESSLIST").slowCommits.isEmpty else {
+        if !isComplete, try !run("SHOW PROCESSLIST").slowCommits.isEmpty {
             throw ServerTaskError(reason: "its clients are disconnected, and their commits wait for its disk")
         }
         // The waiting commits end when the last semi-synchronous replica is gone. `super_read_only` waits for them, and stops new ones at once.
