@@ -9,7 +9,7 @@ extension AdminRoutes {
         [
             .read("/v1/servers", "The MySQL servers among which the cluster chooses the primary.", node.serversAnswer),
             .change(
-                .post, "/v1/servers", "Registers a MySQL server, or changes the address, password or priority of one.",
+                .post, "/v1/servers", "Registers a MySQL server, or changes the address, password, priority or zone of one.",
                 body: node.addServer),
             .change(
                 .delete, "/v1/servers", "Removes a MySQL server from the list.",
@@ -24,6 +24,27 @@ extension AdminRoutes {
                 body: BinlogContent.self, answer: .json(TrimAnswer.self)
             ) { (request) async throws(AdminError) in
                 try .json(try await node.trimServer(request["name"], try JSONBody.decode(BinlogContent.self, from: request.body)))
+            },
+            AdminRoute(
+                method: .get, path: "/v1/servers/{name}/errant", summary: "The transactions that only this server has.",
+                answer: .json(ErrantAnswer.self)
+            ) { (request) async throws(AdminError) in try .json(try await node.errantAnswer(of: request["name"])) },
+            AdminRoute(
+                method: .post, path: "/v1/servers/{name}/errant",
+                summary: "Commits empty transactions at the primary, with the GTIDs that only this server has.", body: CoverRequest.self,
+                answer: .json(CoverAnswer.self)
+            ) { (request) async throws(AdminError) in
+                let cover = request.body.readableBytes == 0 ? CoverRequest() : try JSONBody.decode(CoverRequest.self, from: request.body)
+                return try .json(try await node.coverErrant(of: request["name"], cover))
+            },
+            AdminRoute(
+                method: .post, path: "/v1/servers/{name}/adopt",
+                summary: "Closes the primary, and begins to go on with this server, which a person has promoted by hand.",
+                success: .accepted,
+                answer: .json(FailoverAnswer.self)
+            ) { (request) async throws(AdminError) in
+                try JSONBody.requireNoParameters(request.body)
+                return try .json(try await node.adoptServer(request["name"]), status: .accepted)
             },
             AdminRoute(
                 method: .get, path: "/v1/servers/{name}/primary",
@@ -58,7 +79,9 @@ extension AdminRoutes {
             },
             AdminRoute(
                 method: .post, path: "/v1/failover",
-                summary: "Begins to make another server the primary: the one that is named, or the best one.", body: FailoverRequest.self,
+                summary:
+                    "Begins to make another server the primary: the one that is named, or the best one. With dry_run, nothing is changed.",
+                body: FailoverRequest.self,
                 success: .accepted, answer: .json(FailoverAnswer.self)
             ) { (request) async throws(AdminError) in
                 let body = request.body

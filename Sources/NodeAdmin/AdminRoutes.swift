@@ -19,6 +19,8 @@ package protocol AdminBackend: Sendable {
 
     func statusAnswer() async -> StatusAnswer
     func replicasAnswer() async -> ReplicasAnswer
+    /// - Parameter time: seconds since 1970. Only later samples are wanted.
+    func samplesAnswer(after time: UInt64) async -> SamplesAnswer
     func segmentsAnswer() async -> [SegmentAnswer]
     func entryAnswer(_ index: UInt64) async throws(AdminError) -> EntryAnswer
 
@@ -40,6 +42,9 @@ package protocol AdminBackend: Sendable {
     func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer
     func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer
     func trimServer(_ name: String, _ content: BinlogContent) async throws(AdminError) -> TrimAnswer
+    func errantAnswer(of name: String) async throws(AdminError) -> ErrantAnswer
+    func coverErrant(of name: String, _ request: CoverRequest) async throws(AdminError) -> CoverAnswer
+    func adoptServer(_ name: String) async throws(AdminError) -> FailoverAnswer
     /// Why clients should not write to a server; nil if they should. Load balancers ask often, so this must not wait.
     func reasonNotToWrite(to name: String) -> String?
     /// Why clients should not read from a server; nil if they should. Like ``reasonNotToWrite(to:)``, this must not wait.
@@ -51,6 +56,13 @@ package protocol AdminBackend: Sendable {
     func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer
     func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer
     func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer
+
+    func failoverSettingsAnswer() async -> FailoverSettingsAnswer
+    func setFailoverSettings(_ change: FailoverSettingsChange) async throws(AdminError) -> FailoverSettingsAnswer
+    func maintenanceAnswer() async -> MaintenanceListAnswer
+    func beginMaintenance(_ request: MaintenanceRequest) async throws(AdminError) -> MaintenanceListAnswer
+    func endMaintenance(_ end: MaintenanceEnd) async throws(AdminError) -> MaintenanceListAnswer
+    func historyAnswer() async -> HistoryAnswer
 
     func retentionAnswer() async -> RetentionAnswer
     func setRetention(_ change: RetentionChange) async throws(AdminError) -> RetentionAnswer
@@ -78,7 +90,7 @@ enum AdminRoutes {
         }
         return [
             cluster(node), members(node), upstream(node), servers(node), failover(node), retention(node), consumers(node), users(node),
-            probes(node), [description],
+            controls(node), probes(node), [description],
         ].flatMap(\.self)
     }
 
@@ -86,6 +98,16 @@ enum AdminRoutes {
         [
             .read("/v1/status", "The state of the cluster, as this node sees it.", node.statusAnswer),
             .read("/v1/replicas", "The connected replicas.", node.replicasAnswer),
+            AdminRoute(
+                method: .get, path: "/v1/samples", summary: "The load and the lags that this node has measured in the last hour.",
+                query: [.init(name: "after", summary: "Only samples after this time, in seconds since 1970.", type: "integer")],
+                answer: .json(SamplesAnswer.self)
+            ) { (request) async throws(AdminError) in
+                guard let time = UInt64(request.query["after"] ?? "0") else {
+                    throw .badRequest("\"after\" is not a time: whole seconds since 1970")
+                }
+                return try .json(await node.samplesAnswer(after: time))
+            },
             .read("/v1/segments", "The files of this node's log, the oldest first.", node.segmentsAnswer),
             AdminRoute(
                 method: .get, path: "/v1/entries/{index}", summary: "A committed entry of this node's log, without its events.",

@@ -25,8 +25,12 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var members: [MemberStatus]
     public var upstream: UpstreamStatusAnswer
     public var replicas: [ReplicaStatus]
+    /// The latest first. Release 0.4.0 does not send it.
+    package var goneReplicas: [GoneReplica]?
     /// Release 0.1.0 does not send it.
     public var refused: [RefusedReader]?
+    /// Releases before 0.5.0 do not send it.
+    package var maintenance: [MaintenanceStatus]?
 
     public init(
         version: String, featureLevel: UInt64?, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
@@ -63,7 +67,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         case serverUUID = "server_uuid"
         case executedGTIDSet = "executed_gtid_set"
         case purgedGTIDSet = "purged_gtid_set"
-        case alerts, members, upstream, replicas, refused
+        case goneReplicas = "gone_replicas"
+        case alerts, members, upstream, replicas, refused, maintenance
     }
 }
 

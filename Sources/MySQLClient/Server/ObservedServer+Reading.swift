@@ -22,7 +22,11 @@ extension ObservedServer {
         guard isMySQL else { return }
         if let refusal { throw refusal }
         grants = try Grants(of: connection)
-        if self["log_bin"] == "ON", let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
+        try readSlowCommits(connection)
+        // The status of the binary log waits for as long as a commit waits for the disk.
+        areBinlogFiltersKnown = slowCommits.isEmpty
+        if self["log_bin"] == "ON", areBinlogFiltersKnown,
+            let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
         {
             for column in ["Binlog_Do_DB", "Binlog_Ignore_DB"] {
                 if let value = rows.text(row: 0, column: column), !value.isEmpty { binlogFilters[column.lowercased()] = value }
@@ -34,6 +38,7 @@ extension ObservedServer {
             hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
         }
         try refresh(over: connection, waits: true)
+        try readEvents(over: connection)
     }
 
     private var isMySQL: Bool { !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !isKingbus }
@@ -50,14 +55,32 @@ extension ObservedServer {
     /// - Throws: ``ClientError``, with the code `server(.unknownSystemVariable)` if a plugin was removed in the meantime.
     package mutating func refresh(over connection: MySQLConnection) throws(ClientError) { try refresh(over: connection, waits: false) }
 
+    /// Asks a primary for its scheduled events. There may be thousands, so ``refresh(over:)`` does not. If the server refuses, or needs too long,
+    /// ``events`` keeps its value.
+    package mutating func readEvents(over connection: MySQLConnection) throws(ClientError) {
+        guard showsEvents, release >= ServerVersion(8, 0, 26) else { return }
+        do throws(ClientError) {
+            events = ServerEvents(try connection.query("\(Self.timedSelect) \(ServerEvents.columns)"))
+        } catch { guard case .server = error.code else { throw error } }
+    }
+
+    /// Only the events of a primary matter. Without the privilege, the list would be empty whatever events there are.
+    private var showsEvents: Bool { (!isReadOnly || waitsForACK) && grants?.hasAnywhere("EVENT") != false }
+
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
-        (variables, grants, binlogFilters) = (newer.variables, newer.grants, newer.binlogFilters)
+        (variables, grants) = (newer.variables, newer.grants)
+        events = newer.events ?? events
+        if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
     }
 
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
+        let before = executed
         try readVariables(connection)
+        if !showsEvents { events = nil }
+        // The list of all sessions can be long, so it is not read while commits end.
+        if !waits { if !isReadOnly, executed == before { try readSlowCommits(connection) } else { slowCommits = [] } }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
         if release < ServerVersion(8, 0, 11) {
             takeStatus(try connection.query("SHOW GLOBAL STATUS WHERE Variable_name IN (\(Self.list(Self.statusVariables)))"))
@@ -82,13 +105,14 @@ extension ObservedServer {
         let names = variables.keys.filter { !aliases.contains($0) }
         // SHOW VARIABLES would cut long GTID sets.
         let row = try connection.query(
-            "SELECT " + (["gtid_executed", "gtid_owned"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
+            "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
         do {
             executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
             owned = try GTIDSet(parsingOwned: row.text(row: 0, column: 1) ?? "")
+            purged = try GTIDSet(parsing: row.text(row: 0, column: 2) ?? "")
         } catch { throw ClientError(.malformed, at: connection.endpoint, "its GTID sets cannot be read: \(error)") }
         for (index, name) in names.enumerated() {
-            let value = row.text(row: 0, column: index + 2) ?? ""
+            let value = row.text(row: 0, column: index + 3) ?? ""
             let isSwitch = variables[name] == "ON" || variables[name] == "OFF"
             variables[name] = isSwitch && value == "1" ? "ON" : isSwitch && value == "0" ? "OFF" : value
         }
@@ -98,6 +122,19 @@ extension ObservedServer {
             self["read_only"] == "ON", self["super_read_only"] == "ON", self["offline_mode"] == "ON"
         )
         waitsForACK = self[Requirement.semiSyncSwitch] == "ON"
+    }
+
+    private mutating func readSlowCommits(_ connection: MySQLConnection) throws(ClientError) {
+        // Without this privilege, the session that waits for an ACK could be hidden.
+        let isVisible = release >= ServerVersion(8, 0, 26) && grants?.has("PROCESS") == true
+        slowCommits = isVisible ? try connection.query("SHOW PROCESSLIST").slowCommits : []
+        guard !slowCommits.isEmpty else { return }
+        do throws(ClientError) {
+            let rows = try connection.query(
+                "\(Self.timedSelect) SUM_NUMBER_OF_BYTES_WRITE FROM performance_schema.file_summary_by_event_name "
+                    + "WHERE EVENT_NAME = 'wait/io/file/sql/binlog'")
+            if !rows.rows.isEmpty, let bytes = rows.text(row: 0, column: 0).flatMap({ UInt64($0) }) { binlogBytes = bytes }
+        } catch { guard case .server = error.code else { throw error } }
     }
 
     // MARK: - Questions to performance_schema
@@ -151,6 +188,25 @@ extension ObservedServer {
 }
 
 extension ResultSet {
+    /// ``ObservedServer/slowCommits``, from the answer to SHOW PROCESSLIST.
+    ///
+    /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
+    /// ACK, has another state.
+    package var slowCommits: Set<UInt64> {
+        var ids: Set<UInt64> = []
+        for row in rows.indices {
+            let state = text(row: row, column: "State") ?? ""
+            guard !state.hasPrefix("Waiting for semi-sync ACK") else { return [] }
+            // The time of an applier is its lag.
+            guard text(row: row, column: "User") != "system user" else { continue }
+            guard state == "waiting for handler commit", text(row: row, column: "Time") != "0",
+                let id = text(row: row, column: "Id").flatMap({ UInt64($0) })
+            else { continue }
+            ids.insert(id)
+        }
+        return ids
+    }
+
     /// The values in the second column, by the names in the first one in lower case.
     fileprivate var namedValues: [String: String] {
         rows.indices.reduce(into: [:]) { $0[text(row: $1, column: 0)?.lowercased() ?? ""] = text(row: $1, column: 1) ?? "" }

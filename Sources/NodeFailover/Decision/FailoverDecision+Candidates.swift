@@ -10,27 +10,20 @@ extension FailoverDecision {
 
     /// Servers that can become the primary, the best one first.
     package func candidates(besides excluded: Set<String>) -> [String] {
-        let oldest = facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
-        return view.settings.servers
-            .filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil }
-            .map { server in
-                let facts = facts[server.name] ?? ObservedServer()
-                // The most important one first.
-                let drawbacks = [
-                    server.name != view.settings.primary?.target,
-                    !facts.executed.isSubset(of: view.log),
-                    // Writers would wait for it.
-                    facts.isLocked || !isNear(server.name),
-                    // A server of an older release series may not be able to replicate from it.
-                    facts.releaseSeries > oldest,
-                    // The other one would skip its transactions.
-                    twin(of: server.name) != nil,
-                ]
-                let rank = drawbacks.reduce(0) { 2 * $0 + ($1 ? 1 : 0) }
-                return (rank, .max - server.priority, view.required.subtracting(facts.executed).count, server.name)
-            }
-            .sorted(by: <)
-            .map(\.3)
+        let allowed = view.settings.servers.filter { adopted == nil || $0.name == adopted }
+        return ordered(allowed.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
+    }
+
+    /// The server of an adoption that is under way. Its clients may write while it does not answer Kingbus, so no other one may be chosen.
+    var adopted: String? {
+        guard view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause == .adoption else { return nil }
+        return primary.target
+    }
+
+    /// Whether making this server the primary is an adoption.
+    package func wouldAdopt(_ name: String) -> Bool {
+        guard let server = view.settings[name], let facts = facts[name], name != view.settings.openPrimary?.name else { return false }
+        return isAdopted(server, facts, isNamed: true)
     }
 
     /// Whether a server has everything, or can be expected to have it within seconds.
@@ -65,11 +58,13 @@ extension FailoverDecision {
     /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
     func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         guard server.priority > 0 else { return "its priority is 0" }
+        guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
         guard let facts = facts[server.name] else {
             return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
-        if isAdopted(server, facts, isNamed: isNamed) { return nil }
+        guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
+        if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }
         guard lostTransactions(of: server, facts).isEmpty else { return "it has lost transactions that it committed itself" }
         let surplus = facts.executed.subtracting(view.log)
         guard surplus.isEmpty || canReturn(server, facts) else {
@@ -96,6 +91,14 @@ extension FailoverDecision {
             && server.surplus.isEmpty && view.required.isSubset(of: facts.executed)
     }
 
+    private func reasonNotToAdopt(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
+        // It may lack rows, although it has their GTIDs.
+        guard server.standing != .held || server.isHeldForOwnTransactions else { return "it waits for a person" }
+        guard view.progress[server.name]?.gap.isEmpty != false else { return "it has skipped transactions" }
+        let purged = facts.purged.subtracting(view.log)
+        return purged.isEmpty ? nil : "its binary log no longer has transactions that the cluster needs: \(purged.brief)"
+    }
+
     /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.
     private func canReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
         (server.standing == .left || server.standing == .fenced) && !facts.isOpen && view.settings.openPrimary == nil
@@ -107,9 +110,4 @@ extension FailoverDecision {
     func lostTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
     }
-}
-
-extension ObservedServer {
-    /// The version without its last number. Within a series, servers can replicate from each other.
-    fileprivate var releaseSeries: ServerVersion { ServerVersion(release.major, release.minor, 0) }
 }

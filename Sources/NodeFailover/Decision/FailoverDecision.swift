@@ -30,11 +30,13 @@ package struct FailoverDecision {
         package var serverIDs: [String: UInt32] = [:]
         /// Whether a majority of the voters gets no answer from the primary, and no voter that can be reached gets one.
         package var isPrimarySilent = false
+        /// The time since the primary's last sign of life to any voter, in seconds.
+        var primaryQuietSeconds = Double.infinity
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
         package var doubt: String?
         /// Whether the cluster pulls from the primary at the moment.
-        var isPulling = false
+        package var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
         package var isBarred = false
         /// Whether this leader has written the current step itself.
@@ -51,6 +53,11 @@ package struct FailoverDecision {
         var running: [String: ServerTask] = [:]
         /// What this leader's tasks have shown about each server.
         var evidence: [String: Evidence] = [:]
+        /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
+        var waitsForHook = false
+        /// Whether Kingbus has tried to enable scheduled events just now.
+        var areEventsResting = false
+        package var featureLevel = FeatureLevel.supported
         /// The address at which replicas connect to this node.
         var address: HostPort?
         /// Seconds since 1970.
@@ -76,12 +83,17 @@ package struct FailoverDecision {
     /// A step for the log.
     package enum Change: Hashable, Sendable {
         case keep
+        /// Remove each maintenance whose time is over.
+        case endMaintenance
+        /// A change of the primary during maintenance of the cluster is complete.
+        case resumeMaintenance
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
         /// - Parameter doubt: ``View/doubt``, which is stored with the primary.
         case close(PrimaryStep.Cause, target: String = "", doubt: String? = nil)
         case choose(String)
         case open(String)
+        case events(ScheduledEvents)
         case standing(RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "")
 
         /// - Parameter epoch: the epoch of the view that led to this change.
@@ -90,12 +102,22 @@ package struct FailoverDecision {
             guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
             switch self {
             case .keep: return settings.keepPrimary(at: now)
+            case .endMaintenance:
+                settings.failover.endMaintenance { $0.until <= now }
+                return true
+            case .resumeMaintenance:
+                guard var maintenance = settings.failover.maintenance(of: "", at: now) else { return false }
+                maintenance.epoch = epoch
+                settings.failover.begin(maintenance)
+                return true
             case .trust(let serverUUID):
                 guard settings.upstream.barsForLoss(serverUUID) else { return false }
                 settings.upstream.blocks.removeAll { $0.serverUUID == serverUUID }
                 settings.upstream.version += 1
                 return true
             case .close(let cause, let target, let doubt):
+                // A maintenance may have begun since the decision.
+                if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
                 return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
                     && settings.setStanding(.left, of: primary.server, reason: doubt ?? "")
             case .choose(let name):
@@ -105,6 +127,7 @@ package struct FailoverDecision {
                 // Only a person can have let clients write at a candidate that is given up. So a crash there proves nothing.
                 return settings.setStanding(.left, of: primary.server, reason: "its commits have never waited for the cluster")
             case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
+            case .events(let events): return settings.remember(events)
             case .standing(let standing, let name, let surplus, let reason):
                 return settings.setStanding(standing, of: name, surplus: surplus, reason: reason)
             }
@@ -126,18 +149,30 @@ package struct FailoverDecision {
 
     package init(_ view: View) {
         self.view = view
-        facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil }
+        facts = view.facts.filter { name, facts in view.settings[name]?.reasonToLeaveAlone(facts) == nil && !view.isLeftAlone(name) }
     }
 
-    var next: Action {
+    /// The last answer of a server, also if it is in maintenance. Maintenance forbids changes; it must not hide that a server accepts writes.
+    func observed(_ name: String) -> ObservedServer? {
+        view.facts[name].flatMap { view.settings[name]?.reasonToLeaveAlone($0) == nil ? $0 : nil }
+    }
+
+    /// What ``next`` would be without maintenance of the cluster.
+    var wanted: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
         switch primary.step {
-        case .open: return keepOpen(primary) ?? tendOthers() ?? runningTask ?? .wait(for: "")
+        case .open: return keepOpen(primary) ?? tendOthers() ?? tendEvents() ?? runningTask ?? .wait(for: "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
-        case .closed: return choose(besides: view.failed) ?? tendOthers() ?? .wait(for: "a server that can become the primary")
+        case .closed:
+            return choose(besides: view.failed) ?? tendOthers() ?? waitForAdopted ?? .wait(for: "a server that can become the primary")
         case .chosen: return prepare(primary)
         }
+    }
+
+    /// Nil unless an adoption is under way.
+    private var waitForAdopted: Action? {
+        adopted.map { .wait(for: "\($0), which was promoted by hand, or a person to name another server") }
     }
 
     private var runningTask: Action? { view.running.keys.min().flatMap(waitForTask) }
@@ -150,7 +185,8 @@ package struct FailoverDecision {
     /// - Returns: nil if there is nothing to do.
     private func keepOpen(_ primary: PrimaryStep) -> Action? {
         let name = primary.server
-        guard let facts = facts[name] else { return view.isPrimarySilent ? replace(because: .silence) : nil }
+        guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
+        if isPrimaryStuck, let action = replace(because: .stuck) { return action }
         guard !view.resting.contains(name), view.running[name] == nil else { return nil }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
@@ -195,8 +231,9 @@ package struct FailoverDecision {
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
     package var reasonNotToReplace: String? {
         if !view.settings.isAutomatic { return "automatic failover is off" }
+        if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) { return "\(maintenance.subject) is in maintenance" }
         guard view.settings.mayChangeAutomatically(at: view.now) else {
-            return "primaries were replaced \(FailoverSettings.maxAutomaticChanges) times within an hour, so a person has to decide"
+            return "\(view.settings.policy.limitReached), so a person has to decide"
         }
         if let other = writableServers(besides: primaryName).first(where: isPromotedByHand) {
             return "\(other) accepts writes, so a person has to decide"
@@ -211,20 +248,20 @@ package struct FailoverDecision {
     /// The replicas that accept writes. Former primaries are not among them: their commits wait, and Kingbus closes them.
     private func writableServers(besides excluded: Set<String>) -> [String] {
         view.settings.servers.filter {
-            !excluded.contains($0.name) && [.member, .held].contains($0.standing) && facts[$0.name]?.isReadOnly == false
+            !excluded.contains($0.name) && [.member, .held].contains($0.standing) && observed($0.name)?.isReadOnly == false
         }
         .map(\.name)
     }
 
     /// Whether clients may use a writable replica as their primary. Then it is not for Kingbus to end their writes.
     package func isPromotedByHand(_ name: String) -> Bool {
-        facts[name].map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
+        observed(name).map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
     }
 
     /// What must happen before a server is opened; nil if no other one accepts writes.
     private func closeOthers(besides name: String) -> Action? {
         guard let other = writableServers(besides: [name]).first else { return nil }
-        guard isPromotedByHand(other) || view.resting.contains(other) else {
+        guard isPromotedByHand(other) || view.isLeftAlone(other) || view.resting.contains(other) else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
         }
         return tendOthers() ?? .wait(for: "\(other) to become read-only")
@@ -235,6 +272,8 @@ package struct FailoverDecision {
     private func leave(_ primary: PrimaryStep) -> Action {
         let name = primary.server
         guard let old = facts[name] else {
+            // The hook has not allowed the change, so only the rules of an automatic one can.
+            if view.waitsForHook { return (view.isPrimaryOverdue ? replace(because: .silence) : nil) ?? .wait(for: name) }
             return (view.isPrimarySilent ? replace(because: .request) : nil) ?? .wait(for: name)
         }
         if let wait = waitForTask(of: name) { return wait }
@@ -246,11 +285,16 @@ package struct FailoverDecision {
             // A statement of an earlier leader may still wait for a lock there, and make the server read-only later.
             return view.isOwnStep || view.stepAge >= Self.lockTimeout ? .change(.keep) : .wait(for: "an earlier change to end")
         }
+        if view.waitsForHook { return .wait(for: "the hook before-change") }
+        // The next primary could not be opened.
+        if let other = writableServers(besides: [name]).first(where: view.isLeftAlone) {
+            return .wait(for: "\(other) to become read-only")
+        }
         guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
         guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
         // If the person named a server, only that one can be the next primary.
         let candidates = candidates(besides: [name]).filter { primary.target.isEmpty || $0 == primary.target }
-        guard !candidates.contains(where: hasEverything) else { return .change(.close(.request)) }
+        guard !candidates.contains(where: hasEverything) else { return rememberEvents() ?? .change(.close(.request)) }
         guard candidates.isEmpty else { return .wait(for: "\(candidates.joined(separator: " or ")) to have everything") }
         return .wait(
             for: primary.target.isEmpty
@@ -276,6 +320,9 @@ package struct FailoverDecision {
             return tendOthers() ?? .wait(for: "\(name) to become read-only")
         }
         let others = candidates(besides: view.failed.union([name]))
+        if let adopted, adopted != name, let wait = waitForAdopted {
+            return others.isEmpty ? tendOthers() ?? wait : .change(.choose(adopted))
+        }
         // A person has named another server while the change waited.
         if others.first == primary.target, self.facts[primary.target]?.isLocked == false,
             !hasEverything(name) || isPromotedByHand(primary.target)
@@ -289,7 +336,7 @@ package struct FailoverDecision {
             if let other = others.first { return .change(.choose(other)) }
         }
         guard let facts, isUsable, !view.resting.contains(name) else {
-            return tendOthers() ?? .wait(for: "\(name), or another server that can become the primary")
+            return tendOthers() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
         }
         if let wait = waitForTask(of: name) { return wait }
         guard view.required.isSubset(of: facts.executed) else {
@@ -315,7 +362,22 @@ package struct FailoverDecision {
         // Otherwise clients would write there before its commits wait for an ACK.
         if !facts.isReadOnly, name != primary.target || !isPromotedByHand(name) { return .perform(.makeReadOnly, on: name) }
         if facts.isReplicating { return .perform(.endReplication, on: name) }
-        return .change(.open(name))
+        return view.waitsForHook ? .wait(for: "the hook closed") : .change(.open(name))
+    }
+}
+
+extension FailoverDecision.View {
+    /// Whether the primary has been silent for as long as the settings demand. A silent one has been so for the shortest time that they allow.
+    package var isPrimaryOverdue: Bool {
+        let seconds = settings.policy.detectSeconds
+        return isPrimarySilent && (seconds == FailoverPolicy.detectRange.lowerBound || primaryQuietSeconds >= Double(seconds))
+    }
+}
+
+extension FailoverPolicy {
+    /// Why automatic failover pauses, as a clause.
+    package var limitReached: String {
+        maxPerHour == 1 ? "a primary was replaced within the last hour" : "primaries were replaced \(maxPerHour) times within an hour"
     }
 }
 

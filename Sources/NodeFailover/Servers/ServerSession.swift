@@ -116,8 +116,8 @@ struct ServerSession {
         try secureStart()
     }
 
-    func giveAway(_ gtids: GTIDSet) throws(ServerTaskError) {
-        let end = ContinuousClock.now + Self.timeout.empties
+    func giveAway(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
+        let end = ContinuousClock.now + time
         var batch = StatementBatch()
         for entry in gtids.entries {
             for range in entry.ranges {
@@ -125,7 +125,8 @@ struct ServerSession {
                     guard let gtid = GTID(tsid: entry.tsid, number: number) else { continue }
                     // If the server has the GTID already, it skips the transaction.
                     for sql in ["SET SESSION gtid_next = '\(gtid)'", "BEGIN", "COMMIT"] { batch.append(Array(sql.utf8).span.bytes) }
-                    guard batch.isFull else { continue }
+                    // Each commit waits for the cluster, so a full batch could take many seconds.
+                    guard batch.isFull || number.isMultiple(of: 100) else { continue }
                     try run(&batch)
                     if ContinuousClock.now > end { return }
                 }
@@ -153,13 +154,20 @@ struct ServerSession {
         let name = try semiSyncNames()
         try run("SET SESSION lock_wait_timeout = 5")
         try run("SET GLOBAL offline_mode = ON")
-        // A session that was ended in the middle of its commit may not have its GTID yet.
         let end = ContinuousClock.now + Self.maxWait
-        while try endOthers() > gtidSet("gtid_owned").count, .now < end, stopper.pause(milliseconds: Self.pollMilliseconds) {}
-        let waiting = try gtidSet("gtid_owned")
-        // Administrators can still connect, and own one of them.
         try endOthers()
-        unreported = waiting.subtracting(try gtidSet("gtid_executed"))
+        var isComplete = false
+        // Each turn is a proof of its own: MySQL aborts within a second if a session that waits for a full disk is ended.
+        repeat {
+            let waiting = try gtidSet("gtid_owned")
+            // Administrators can still connect, and own one of them. A session that was ended in its commit may not have its GTID yet.
+            isComplete = try endOthers() <= waiting.count
+            unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
+        } while !isComplete && .now < end && stopper.pause(milliseconds: Self.pollMilliseconds)
+        // Once the disk works, these commits get their GTIDs. They must then wait for an ACK, so that the next attempt has the proof for them.
+        if !isComplete, try !run("SHOW PROCESSLIST").slowCommits.isEmpty {
+            throw ServerTaskError(reason: "its clients are disconnected, and their commits wait for its disk")
+        }
         // The waiting commits end when the last semi-synchronous replica is gone. `super_read_only` waits for them, and stops new ones at once.
         let waitsAlone = name("rpl_semi_sync_source_wait_no_replica")
         try run("SET GLOBAL \(waitsAlone) = OFF, GLOBAL super_read_only = ON")

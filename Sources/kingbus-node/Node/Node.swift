@@ -40,6 +40,8 @@ final class Node: AdminBackend, Sendable {
     let membership: MembershipMonitor
     let secretRotation: SecretRotation
     let purger: Purger
+    let recentSamples = Mutex(RecentSamples())
+    let recentReplicas = Mutex(RecentReplicas())
     private let leadership: LeadershipPolicy
     private let seeder: Seeder
     /// Runs consensus, the upstream and the peers, on one thread.
@@ -105,7 +107,9 @@ final class Node: AdminBackend, Sendable {
             options: Upstream.Options(
                 spoolDirectory: log.spoolDirectory, startSet: configuration.startSet, address: configuration.mysqlAdvertise), logger: logger
         )
-        failover = Failover(consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise, logger: logger)
+        failover = Failover(
+            consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise,
+            hook: configuration.failoverHook, logger: logger)
         mysql = try Self.makeService(configuration, committed, log, state, sealer, ports.budgets.serving, logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
@@ -196,6 +200,7 @@ final class Node: AdminBackend, Sendable {
                     .init(service: ports.admin),
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
                     .init(service: RepeatingService { [self] in await purger.keepRetention() }),
+                    .init(service: RepeatingService { [self] in rememberSecond() }),
                     .init(service: HangupService { [self] in reloadOptions(ports.admin.server) }),
                     .init(service: RepeatingService { [self] in await reloadChangedFiles(ports.admin.server) }),
                     .init(service: rejoining, successTerminationBehavior: .ignore),
@@ -310,6 +315,7 @@ final class Node: AdminBackend, Sendable {
         consensus.loop.execute { [self] in
             leadership.updateMayVote()
             consensus.raiseFeatureLevel(observer.reports.levelSupport(term: consensus.term, leader: consensus.id))
+            consensus.recordMembers()
         }
         membership.checkMembership()
         membership.disconnectReplicasIfCutOff()

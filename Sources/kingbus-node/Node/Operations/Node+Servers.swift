@@ -15,7 +15,7 @@ extension Node {
     func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
         ServerOverview(
             view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(committed.snapshot.state.serverUUID)",
-            loginFailures: failover.watch.loginFailures)
+            loginFailures: failover.watch.loginFailures, history: committed.snapshot.state.settings.history)
     }
 
     func serversAnswer() -> ServersAnswer { serverOverview().answer }
@@ -32,13 +32,13 @@ extension Node {
         // Take the answer first, so that it does not look older than it is.
         let answer = failover.watch.answers[name]
         let state = committed.snapshot.state
-        return HealthCheck(settings: state.settings.failover, log: state.executed, answer: answer)
+        return HealthCheck(settings: state.settings.failover, log: state.executed, answer: answer, now: UnixTime.now.seconds)
     }
 
     // MARK: - Changes
 
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
-        _ = await proposer.waitForLevel(.four)
+        _ = await proposer.waitForLevel(addition.zone == nil ? .four : .five)
         let state = committed.snapshot.state
         let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
         var admission = try ServerAdmission(
@@ -121,7 +121,7 @@ extension Node {
         return TrimAnswer(gtidSet: "\(surplus.intersection(last))")
     }
 
-    private static func set(_ text: String, _ key: String) throws(AdminError) -> GTIDSet {
+    static func set(_ text: String, _ key: String) throws(AdminError) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: text) } catch {
             throw .badRequest("\"\(key)\" is not a GTID set: \(error.reason)")
         }
