@@ -49,6 +49,8 @@ struct Inspection: ~Copyable {
     private var definitions: DefinitionFeed?
     /// Whether whole transactions are taken without looking at their GTIDs and times.
     private let takesAll: Bool
+    /// Whether there is a filter for transactions.
+    private let selectsSome: Bool
     /// The first problem that did not end the reading.
     private var flaw: ToolError?
     private var misfits: Set<String> = []
@@ -75,6 +77,7 @@ struct Inspection: ~Copyable {
         check = options.verify ? InputCheck() : nil
         matches = TransactionMatches(options.filter)
         takesAll = options.filter.isEmpty && options.print.format != .summary
+        selectsSome = !options.filter.isEmpty
     }
 
     /// Prints all inputs. If this throws, everything before the error has been printed.
@@ -296,7 +299,9 @@ struct Inspection: ~Copyable {
             var head: TransactionHead?
             if !takesAll {
                 head = walk.head(of: plain)
-                guard let head else { return }
+                if head == nil { return }
+            }
+            if selectsSome, let head {
                 let isWanted = options.filter.wants(head)
                 matches.take(head, isSelected: isWanted)
                 guard isWanted else {
