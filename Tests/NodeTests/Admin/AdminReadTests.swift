@@ -11,7 +11,7 @@ import Testing
         #expect(
             reply.text == """
                 {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,"cluster_id":"c1","commit_index":42,\
-                "executed_gtid_set":"u:1-5","feature_level":1,"leader":null,"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
+                "executed_gtid_set":"u:1-5","feature_level":1,"leader":null,"maintenance":[],"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
                 "disk_free_bytes":1,"disk_stalled_seconds":null,"feature_level":null,"match_index":42,"mysql":"127.0.0.1:3307","name":"n1","peer":"127.0.0.1:7707",\
                 "reachable":true,"role":"leader","silent_seconds":null,"version":"1.0"}],"node":"n1","purged_gtid_set":"",\
                 "refused":[{"address":"10.0.0.9","code":1236,"count":2,"first":"2026-01-31T10:20:30Z","host":"db7",\

@@ -532,7 +532,7 @@ final class FailoverSimulation {
 
     private func adopt(_ server: SimulatedServer) {
         var view = makeView()
-        if sabotage == .adoptsIncomplete { view.required = GTIDSet() }
+        view.required = sabotage == .adoptsIncomplete ? GTIDSet() : executed
         guard hasLeader, let registered = settings.failover[server.name], let adoption = try? Adoption(of: registered, view),
             commit(by: "ann", { adoption.apply(to: &$0, required: view.required, at: wallClock) })
         else { return }
