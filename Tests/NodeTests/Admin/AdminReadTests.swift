@@ -13,7 +13,7 @@ import Testing
                 {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,"cluster_id":"c1","commit_index":42,\
                 "executed_gtid_set":"u:1-5","feature_level":1,"gone_replicas":[{"address":"127.0.0.1","last_seen":"2026-01-31T10:20:30Z",\
                 "name":"repl@127.0.0.1","node":"n1","server_id":2,"server_uuid":"u2","user":"repl"}],\
-                "leader":null,"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
+                "leader":null,"maintenance":[],"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
                 "disk_free_bytes":1,"disk_stalled_seconds":null,"feature_level":null,"match_index":42,"mysql":"127.0.0.1:3307","name":"n1","peer":"127.0.0.1:7707",\
                 "reachable":true,"role":"leader","silent_seconds":null,"version":"1.0"}],"node":"n1","purged_gtid_set":"",\
                 "refused":[{"address":"10.0.0.9","code":1236,"count":2,"first":"2026-01-31T10:20:30Z","host":"db7",\
