@@ -246,6 +246,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             view.doubt = cluster?.doubt(about: primary.name, log: state.executed)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
         }
+        view.formerQuietSeconds = settings.primary.flatMap { watch.quietSeconds[$0.former] } ?? .infinity
         view.isPulling = upstream.status.state == .running
         view.address = address
         view.featureLevel = state.settings.featureLevel

@@ -6,6 +6,10 @@ import MySQLClient
 /// A server in maintenance is not in ``FailoverDecision/facts``, so it is neither changed nor chosen. In maintenance of the cluster, no server is
 /// changed, except to finish a change of the primary: one that a person has asked for, or one that had begun before.
 extension FailoverDecision {
+    /// A former primary that is silent for this long, in seconds, returns only after the maintenance. The fence ends the nodes' connections, too, so
+    /// a few seconds without an answer are usual.
+    private static let formerTimeout = 30.0
+
     var next: Action {
         guard let primary = view.settings.primary, primary.step == .open else { return wanted }
         if view.settings.maintenance.contains(where: { $0.until <= view.now }) { return .change(.endMaintenance) }
@@ -29,8 +33,9 @@ extension FailoverDecision {
         }
         guard stoppedEvents.isEmpty || !view.settings.policy.enablesEvents else { return false }
         guard let former = view.settings[primary.former], ![.member, .held].contains(former.standing) else { return true }
-        // Its facts are also missing for a moment after each task, but its progress is not.
-        return view.progress[former.name] == nil || view.maintenance(of: former.name) != nil
+        // A leader that has just started may not have asked it yet.
+        let isGone = view.formerQuietSeconds >= Self.formerTimeout && view.stepAge >= Self.candidateTimeout
+        return isGone || view.maintenance(of: former.name) != nil
     }
 
     /// Holding changes nothing at a server. Without it, a filter that is removed before the maintenance ends would never be noticed.

@@ -32,6 +32,8 @@ package struct FailoverDecision {
         package var isPrimarySilent = false
         /// The time since the primary's last sign of life to any voter, in seconds.
         var primaryQuietSeconds = Double.infinity
+        /// The time since the former primary's last sign of life to this node, in seconds.
+        var formerQuietSeconds = Double.infinity
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
         package var doubt: String?

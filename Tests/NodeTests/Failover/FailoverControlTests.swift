@@ -130,15 +130,17 @@ import Testing
         #expect(Self.next(changed, seen: unopened) == .perform(.open, on: "db2"))
         let returning = Self.next(changed) {
             ServerSamples.replaced(&$0)
-            $0.progress["db1"] = ServerProgress()
+            ($0.formerQuietSeconds, $0.stepAge) = (0, 60)
         }
         #expect(returning == .perform(.replicate(gettingBack: GTIDSet()), on: "db1"))
-        // The former primary does not answer.
-        let complete = Self.next(changed) {
-            ServerSamples.replaced(&$0)
-            $0.facts["db1"] = nil
+        // The fence disconnects the nodes, too, so a short silence of the former primary does not end the change.
+        for quiet in [4.0, 30.0] {
+            let action = Self.next(changed) {
+                ServerSamples.replaced(&$0)
+                ($0.facts["db1"], $0.formerQuietSeconds, $0.stepAge) = (nil, quiet, 60)
+            }
+            #expect((action == .change(.resumeMaintenance)) == (quiet == 30))
         }
-        #expect(complete == .change(.resumeMaintenance))
         let resumed: Change = {
             changed(&$0)
             _ = FailoverDecision.Change.resumeMaintenance.apply(to: &$0, epoch: 2, at: 10_000)

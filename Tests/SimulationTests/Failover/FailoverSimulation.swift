@@ -82,7 +82,8 @@ final class FailoverSimulation {
             lastSign[server.name] = 0
         }
         servers[1].hasFilter = chance(10)
-        if servers.count == 3, chance(20) { servers[2].serverID = servers[0].serverID }
+        // A gap needs this and much more, so its mutant always has it.
+        if servers.count == 3, chance(20) || sabotage == .ignoresGaps { servers[2].serverID = servers[0].serverID }
         if chance(20) { wallSecond = 10_000 }
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
@@ -249,7 +250,8 @@ final class FailoverSimulation {
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
         if sabotage != .ignoresDoubt { view.doubt = doubt }
         view.primaryQuietSeconds = sabotage == .ignoresDetectTime ? .infinity : quietSeconds
-        if sabotage != .ignoresGaps { view.progress = progress.filter { !isSilent($0.key) } }
+        view.formerQuietSeconds = Double(now - (lastSign[settings.failover.primary?.former ?? ""] ?? 0)) / 1e6
+        if sabotage != .ignoresGaps { view.progress = progress }
         if sabotage != .ignoresServerIDs { view.serverIDs = answers.mapValues(\.facts.serverID) }
         view.isPulling = isPulling
         view.isOwnStep = ownStep != nil && ownStep == settings.failover.primary
@@ -480,7 +482,7 @@ final class FailoverSimulation {
     private func upgrade() {
         settings.featureLevel = .five
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
-        let maxPerHour = draw(1...3)
+        let maxPerHour = wallSecond > 1000 ? 1 : draw(1...3)
         commit(by: "ann") { settings in
             (settings.failover.policy.detectSeconds, settings.failover.policy.maxPerHour) = (detectSeconds, maxPerHour)
             for (var server, zone) in zip(settings.failover.servers, zones) {
