@@ -128,7 +128,7 @@ extension IntegrationTests {
             let servers = try await FailoverServers.start(count: 1, isRegistered: false)
             let cluster = servers.cluster
             try await eventually("an event about the upstream") {
-                try await servers.insist("upstream", "stop")
+                try await servers.insist("upstream", "stop", "--yes")
                 try await servers.insist("upstream", "start")
                 return try await servers.history().contains { $0.message == "the upstream is stopped" }
             }
