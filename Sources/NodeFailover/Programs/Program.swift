@@ -1,5 +1,6 @@
 import Common
 import FoundationEssentials
+import Glibc
 import MySQLClient
 import NodeBase
 import Subprocess
@@ -64,6 +65,8 @@ struct Program: Sendable {
     ///
     /// - Throws: ``NodeError`` if it cannot be started.
     func run(within milliseconds: UInt64, stopper: Stopper) throws(NodeError) -> Result {
+        // Otherwise a program that exits before it has got its input would end this process.
+        signal(SIGPIPE, SIG_IGN)
         let deadline = MonotonicTime.inMilliseconds(milliseconds)
         let run = Run()
         let task = Task.detached {
