@@ -79,7 +79,7 @@ import Testing
         let lines = try screen(answer, servers)
         #expect(lines.contains("failover  no server is next; paused: the cluster is in maintenance"), "\(lines)")
         for name in ["the cluster", "db3"] { #expect(lines.contains("\(name) is in maintenance until noon (1h30m): new disks")) }
-        #expect(lines.count { $0.starts(with: /(n|db)[1-3]\s/) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
+        #expect(lines.count { $0.starts(with: /(n|db)[1-3]\s\s/) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
     }
 
     @Test func `all members are asked, also those that were not named`() {
