@@ -47,7 +47,10 @@ struct FaultRun {
 
     private mutating func step() {
         let id = anyone()
-        if below(50) == 0 { cluster.nodes[id]!.raft?.earlyCommitters = cluster.ids.filter { _ in below(3) > 0 } }
+        if below(50) == 0 {
+            let members = cluster.ids.filter { _ in below(3) > 0 }
+            cluster.nodes[id]!.raft?.earlyCommitters = members
+        }
         switch below(1000) {
         case 0..<540: moveMessage()
         case 540..<740: if isUp(id) { cluster.completeWrites(id, count: 1 + below(3)) }
