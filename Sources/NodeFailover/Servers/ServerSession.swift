@@ -83,7 +83,9 @@ struct ServerSession {
 
     func restoreWaiting() throws(ServerTaskError) {
         let name = try semiSyncNames()
-        try run("SET \(Self.waiting(name)), GLOBAL \(name(Requirement.semiSyncSwitch)) = ON")
+        // It may have restarted since its last answer. With the switch on, it would look as if a person had made it read-only, and stay closed.
+        let isReadOnly = try run("SELECT @@GLOBAL.read_only").text(row: 0, column: 0) == "1"
+        try run("SET \(Self.waiting(name))" + (isReadOnly ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
     }
 
     func restorePrimary() throws(ServerTaskError) {

@@ -241,7 +241,7 @@ final class SimulatedServer {
         guard answers else { return failed("\(name) does not answer") }
         switch task {
         case .open: (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
-        case .restoreWaiting: (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false)
+        case .restoreWaiting: if !isReadOnly { (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false) }
         case .restorePrimary, .enableEvents: break
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
