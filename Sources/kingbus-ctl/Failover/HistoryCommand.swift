@@ -20,6 +20,10 @@ struct HistoryCommand: CtlCommand {
     @Option(help: ArgumentHelp("Show only this many of the newest events. (default: all)", valueName: "number"))
     var limit: UInt64?
 
+    func validate() throws {
+        guard limit != 0 else { throw ValidationError("--limit must be at least 1") }
+    }
+
     func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
         let answer = try await client.get("/v1/history" + (limit.map { "?limit=\($0)" } ?? ""))
         try print(answer) { () throws(ClusterError) in try answer.decoded(HistoryAnswer.self).text }

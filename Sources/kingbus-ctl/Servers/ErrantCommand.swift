@@ -74,7 +74,7 @@ extension ErrantAnswer {
         if changingGTIDSet.isEmpty, unreadGTIDSet.isEmpty {
             lines.append("they change no data; to cover them: \(command)")
         } else {
-            if unreadGTIDSet.isEmpty { lines.append("to undo them: kingbus-ctl servers rejoin \(server)") }
+            if unreadGTIDSet.isEmpty { lines.append("to undo them, if it has applied nothing since: kingbus-ctl servers rejoin \(server)") }
             lines.append("to keep them only there: \(command) --force")
         }
         return (transactions.isEmpty ? "" : table.text + "\n") + lines.map { $0.onOneLine + "\n" }.joined()

@@ -88,7 +88,7 @@ extension Node {
             .conflict, code: "changes_data",
             message: "the data of \(name) may differ from that of the primary: \(reasons.joined(separator: "; "))",
             hint: "Add --force to accept the difference, also if \(name) becomes the primary. "
-                + "Or let Kingbus undo the transactions with kingbus-ctl servers rejoin \(name).")
+                + "If \(name) has applied nothing since, Kingbus can undo the transactions: kingbus-ctl servers rejoin \(name).")
     }
 }
 
