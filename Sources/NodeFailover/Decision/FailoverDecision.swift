@@ -45,6 +45,8 @@ package struct FailoverDecision {
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.
         var stepAge = 0.0
+        /// The servers that answer, and are not in ``facts`` only because they have not answered since their last task.
+        var outdated: Set<String> = []
         /// Candidates that failed in this epoch.
         var failed: Set<String> = []
         /// The servers with a task that failed and must not be repeated yet.
@@ -157,6 +159,8 @@ package struct FailoverDecision {
     /// What ``next`` would be without maintenance of the cluster.
     var wanted: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
+        // The server that a person has named may have clients already. It must not look as if it were gone.
+        if view.settings.openPrimary == nil, view.outdated.contains(primary.target) { return .wait(for: primary.target) }
         switch primary.step {
         case .open: return keepOpen(primary) ?? tendOthers() ?? tendEvents() ?? runningTask ?? .wait(for: "")
         case .leaving: return leave(primary)
@@ -313,7 +317,8 @@ package struct FailoverDecision {
         }
         // Somebody may have changed it, or its priority, since it was chosen.
         let isUsable = view.settings[name].map { reasonNotToOpen($0) == nil } ?? false
-        if !isUsable || view.failed.contains(name) {
+        // An adopted server has clients, so a task that failed there is tried again. It may only be one from before the adoption.
+        if !isUsable || view.failed.contains(name) && !(name == primary.target && isPromotedByHand(name)) {
             if facts == nil, !view.failed.contains(name), view.stepAge < Self.candidateTimeout { return .wait(for: name) }
             if let other = others.first { return .change(.choose(other)) }
         }

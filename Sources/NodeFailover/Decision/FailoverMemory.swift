@@ -50,7 +50,9 @@ struct FailoverMemory: Sendable {
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
         forgetOutdatedEvidence(view.settings)
+        let answering = Set(view.facts.keys)
         view.facts = view.facts.filter { name, _ in answers[name].map { $0.askedAt > max(beganAt, changedAt[name] ?? beganAt) } ?? false }
+        view.outdated = answering.subtracting(view.facts.keys)
         view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
         view.failed = failed
         view.resting = Set(restsUntil.filter { $0.value > now }.keys)

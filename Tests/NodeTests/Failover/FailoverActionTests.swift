@@ -145,6 +145,28 @@ import Testing
         #expect(settings.failover.primary?.target == "db2" && settings.failover["db1"]?.reason == "d")
     }
 
+    @Test func `an adopted server is not given up because a task there has failed, or has just ended`() {
+        let start = NIODeadline.uptimeNanoseconds(1 << 40)
+        var memory = FailoverMemory()
+        func next(second: Int64, askedAt asked: Int64) -> FailoverDecision.Action {
+            var view = ServerSamples.overview({ settings in
+                _ = settings.adoptPrimary("db2", of: 1, at: 1)
+                _ = settings.choosePrimary("db2", of: 2, at: 1)
+            }).view
+            (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.channels) = (false, [])
+            view.facts["db2"]!.executed = ServerSamples.set("db1:1-10,db2:1")
+            var answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: start + .seconds(second)) }
+            answers["db2"]!.askedAt = start + .seconds(asked)
+            memory.complete(&view, with: answers, at: start + .seconds(second))
+            return FailoverDecision(view).next
+        }
+        _ = next(second: 0, askedAt: 0)
+        memory.began(.examine(ServerSamples.set("db2:1"), doubt: "d"), for: "db2")
+        memory.ended(for: "db2", with: .init(failure: ServerTaskError(reason: "r", needsPerson: true)), at: start + .seconds(4))
+        let actions = [next(second: 5, askedAt: 3), next(second: 7, askedAt: 7)]
+        #expect(actions == [.wait(for: "db2"), .change(.open("db2"))])
+    }
+
     // MARK: - Covered GTIDs
 
     @Test func `covering lets a server go that was held for these transactions, and no other one`() {
