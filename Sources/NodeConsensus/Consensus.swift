@@ -46,7 +46,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     private var pacedFrom: UInt64 = 0
     var membersWithReaders: [MemberID] = []
     private let role: Mutex<Role>
-    private var ticker: RepeatedTask?
+    private var ticker: Scheduled<Void>?
     /// Ticks since the start. The deadlines of reads and transfers count in them.
     var ticks: UInt64 = 0
     var waitingReads: [WaitingRead] = []
@@ -120,7 +120,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
     package func start(tick interval: TimeAmount) {
         loop.preconditionInEventLoop()
-        ticker = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [self] _ in tick() }
+        scheduleTicks(of: interval)
         publishMembership()
         // A crash may have prevented the removal of purged files.
         purgeSegments()
@@ -141,6 +141,19 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         waitingTransfers.removeAll()
         for transfer in transfers { transfer.completion(.unknown) }
         for completion in tail.takeCompletions() { completion(.unknown) }
+    }
+
+    /// An idle leader only sends heartbeats, so it sleeps until the next one, and then counts the ticks. Work that begins meanwhile has up to one
+    /// heartbeat less time, so this is not done if the election timeout is only a few heartbeats.
+    private func scheduleTicks(of interval: TimeAmount) {
+        guard !isStopped else { return }
+        let options = raft.options
+        let isIdle = raft.role == .leader && writesInFlight.isEmpty && waitingReads.isEmpty && !raft.isTransferring
+        let count = isIdle && options.electionTimeoutTicks >= 8 * options.heartbeatTicks ? options.heartbeatTicks : 1
+        ticker = loop.scheduleTask(in: interval * count) { [self] in
+            for _ in 0..<count { tick() }
+            scheduleTicks(of: interval)
+        }
     }
 
     private func tick() {
