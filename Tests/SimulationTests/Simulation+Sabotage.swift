@@ -34,8 +34,8 @@ extension Simulation {
                 guard !raft.configuration.voters.contains(member), !raft.ballots.contains(where: { $0.member == member }) else { continue }
                 life.consensus.raft.ballots.append((member, true))
             }
-        case (.offersBeforeDurable, .offer(let index)):
-            incoming.message.body = .offer(index: max(index, raft.log.lastIndex))
+        case (.offersBeforeDurable, .append(let append)) where incoming.message.term == raft.term:
+            life.consensus.raft.offeredIndex = append.previous.index + UInt64(append.entries.count)
         case (.commitsOffersBeforeDurable, .offer(let index)) where raft.log.term(at: index) == incoming.message.term:
             incoming.message.body = .commit(commitIndex: index)
         case (.forgesAcknowledgements, .appendAccepted(let index)):
