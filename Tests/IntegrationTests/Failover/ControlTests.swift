@@ -42,6 +42,14 @@ extension IntegrationTests {
         func detection() async throws {
             let servers = try await FailoverServers.start()
             try await servers.insist("failover", "settings", "--detect-after", "20s")
+            // The nodes that outlive the leader must have seen that commits wait for the cluster. Otherwise a person has to decide. A node that has
+            // noticed a change of read_only has asked the server since then.
+            for (value, status) in [("ON", 503), ("OFF", 200)] {
+                try await servers["db1"].execute("SET GLOBAL read_only = \(value)")
+                for node in servers.cluster.nodes {
+                    try await eventually("each node to ask db1 again") { try await node.get("/v1/servers/db1/primary").status == status }
+                }
+            }
             servers.link(to: "db1").cut()
             try await servers.waitForAlert("after 20 s without an answer")
             try await servers.replaceLeader()
