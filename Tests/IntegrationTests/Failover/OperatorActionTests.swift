@@ -212,6 +212,8 @@ extension IntegrationTests {
             try await servers.cluster.control("servers", "errant", "db2", "--cover", "--force")
             try await servers.settle()
             try await servers.change(to: "db2")
+            // The fence ends all connections of db1.
+            try await servers.settle()
             try await db2.execute("INSERT INTO safe.t VALUES (1, 0)")
             try await db1.waitToApply(try await db2.executedGTIDSet())
         }
