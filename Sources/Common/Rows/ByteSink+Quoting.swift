@@ -38,6 +38,7 @@ private func needsNoCare(_ block: SIMD16<Int8>, _ quote: UInt8) -> Bool {
     let controls = block .< SIMD16<Int8>(repeating: 0x20)
     let quotes = block .== SIMD16<Int8>(repeating: Int8(bitPattern: quote))
     let backslashes = block .== SIMD16<Int8>(repeating: Int8(bitPattern: UInt8(ascii: "\\")))
+    // Both types are sixteen plain bytes, so no input can make this trap.
     let found = unsafeBitCast(controls .| quotes .| backslashes, to: SIMD2<UInt64>.self)
     return found.x | found.y == 0
 }
