@@ -207,6 +207,7 @@ enum OpenAPIDescriptions {
         "lag_seconds": "The age of the last event that was sent, if there are more to send, otherwise 0. Null if it is not known.",
         "since": "When it began to read: RFC 3339, UTC.",
         "Replica.name": "The name with which the replica is registered, or else its report_host. Null if it has neither.",
+        "Replica.bounded": "True if the user name has bounds, such as repl+before=GTID. Such a reader has no lag, and no server_uuid.",
         "GoneReplica.name": "The replica's report_host, or else user@address.",
         "last_seen": "When it was last seen connected: RFC 3339, UTC.",
         "first": "When it was refused for the first time: RFC 3339, UTC.",

@@ -42,6 +42,8 @@ public struct ReplicaStatus: Codable, Hashable, Sendable {
     @Nullable public var since: String?
     /// The name with which it is registered, or else its `report_host`; nil if it has neither. Release 0.4.0 does not send it.
     @Nullable package var name: String? = nil
+    /// True if its user name has bounds; nil for other readers. Such a reader has no lag, and no `server_uuid`.
+    package var bounded: Bool?
 
     public init(
         id: UInt64, node: String, user: String, address: String, serverID: UInt32, serverUUID: String?, state: State, sentGTID: String?,
@@ -70,7 +72,7 @@ public struct ReplicaStatus: Codable, Hashable, Sendable {
         case acknowledgedGTID = "acknowledged_gtid"
         case lagTransactions = "lag_transactions"
         case lagSeconds = "lag_seconds"
-        case since, name
+        case since, name, bounded
     }
 
     /// The address without the port, which is different for each connection.

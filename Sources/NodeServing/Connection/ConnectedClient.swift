@@ -7,8 +7,10 @@ struct ConnectedClient: Sendable {
     let id: UInt32
     /// Without the port, which is different each time.
     var address = "unknown"
-    /// Empty before the login.
+    /// Empty before the login. It is the name without the bounds.
     var user = ""
+    /// Nil unless the login is bounded.
+    var bounds: DumpBounds?
     /// The host name that a replica has reported; often empty.
     var host = ""
     /// The capability flags that both sides support; empty before the login.
@@ -29,8 +31,10 @@ extension MySQLService {
     @discardableResult
     func noteRefusal(of request: ReplicaRequest, from client: ConnectedClient, because failure: DumpFailure) -> Bool {
         // A replica that reconnects after a lost connection ends its own old dump. This is not a refusal.
-        let isReplaced = registry.hasOtherDump(
-            of: request.replicaUUID, serverID: request.serverID, as: client.user, from: client.address, than: client.id)
+        let isReplaced =
+            request.bounds == nil
+            && registry.hasOtherDump(
+                of: request.replicaUUID, serverID: request.serverID, as: client.user, from: client.address, than: client.id)
         guard !isReplaced else { return true }
         return refusals.note(client.reader(of: request), host: client.host, code: failure.packet.code, reason: failure.summary)
     }

@@ -29,6 +29,11 @@ package final class Logins: Sendable {
     /// Whether there are users, but none of their passwords can be decrypted.
     package var refusesAll: Bool { accounts.withLock { !$0.isEmpty && $0.values.allSatisfy { $0.password == nil } } }
 
+    /// Divides the name in a login into a user and bounds, unless a user has exactly this name.
+    func name(_ text: String) -> LoginName {
+        accounts.withLock { $0[text] != nil } ? LoginName(user: text) : LoginName(parsing: text)
+    }
+
     /// The verifiers of the passwords that a user can log in with now, the newest first. Empty for an unknown user.
     func verifiers(for user: String) -> [PasswordVerifier] {
         accounts.withLock { accounts in

@@ -13,6 +13,7 @@ extension ReplicaConnection {
             $0.serverID = command.serverID
             $0.reportedHost = client.host
             $0.reportedPort = command.port
+            guard client.bounds == nil else { return }
             $0.serverUUID = session.replicaUUID ?? ""
             $0.isRegistered = true
         }
@@ -43,11 +44,12 @@ extension ReplicaConnection {
             expandsPayloads: service.expandsPayloads(for: client.user), isSemiSync: session.isSemiSyncReplica,
             compressedSequenceAfterRequest: session.compressedSequenceAfterRequest,
             heartbeatNanoseconds: session.heartbeatPeriodNanoseconds.flatMap { $0 == 0 ? nil : $0 },
-            writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "")
+            writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "", bounds: client.bounds)
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if service.sendsOn(request) { return refuse(request, .cutOff, context) }
+        if request.bounds?.hasTimes == true { return refuse(request, .fatal("This node cannot search its log for a time."), context) }
         findStart(of: request, context)
     }
 
@@ -55,7 +57,7 @@ extension ReplicaConnection {
     private func findStart(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
         do {
             let stream = try ReplicaStream(request, catalog: service.catalog, committed: service.committed, files: service.files)
-            if case .gtids(let held) = request.start, !service.committed.contains(held) {
+            if case .gtids(let held) = request.start, request.bounds == nil, !service.committed.contains(held) {
                 if service.isFormerPrimary(request.replicaUUID) { return refuse(request, .hasSurplus, context) }
                 service.replicaIsAhead(held, address: client.address)
             }

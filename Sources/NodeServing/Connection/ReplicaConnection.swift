@@ -32,6 +32,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
     var client: ConnectedClient
     private(set) var phase = Phase.login
     private(set) var handshake: ServerHandshake
+    /// The name that the client has sent, once its password is looked up.
+    private var loginName = LoginName(user: "")
     var parser = PacketParser()
     var session = SessionVariables()
     var statements = PreparedStatements()
@@ -214,7 +216,12 @@ final class ReplicaConnection: ChannelDuplexHandler {
     // MARK: - Login
 
     private func logIn(_ payload: RawSpan, _ context: ChannelHandlerContext) throws {
-        let action = handshake.receive(payload, lookup: service.logins.verifiers(for:))
+        let action = handshake.receive(
+            payload,
+            lookup: { name in
+                loginName = service.logins.name(name)
+                return service.logins.verifiers(for: loginName.user)
+            })
         if case .startTLS = action { return try startTLS(context) }
         try answerLogin(action, context)
     }
@@ -228,7 +235,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
         let isRight = handshake.state == .done
         let delay =
             handshake.hasCheckedPassword
-            ? service.logins.delay(as: handshake.user, from: context.remoteAddress, isRight: isRight) : .zero
+            ? service.logins.delay(as: loginName.user, from: context.remoteAddress, isRight: isRight) : .zero
         guard delay > .zero else { return try answer() }
         let resume = suspend(context) {
             do { try answer() } catch { self.fail(ErrorPacket(.malformedPacket, "Malformed communication packet."), context) }
@@ -249,7 +256,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
         case .send(let payload): send([payload], context)
         case .startTLS: break
         case .accept(let payloads):
-            client.user = handshake.user
+            client.user = loginName.user
+            do { client.bounds = try loginName.bounds.get() } catch { return refuse(error, context) }
             if !handshake.database.isEmpty { try? session.use(handshake.database) }
             let limit = service.budget.connectionsOfOneUser(among: service.logins.userCount)
             guard register(userLimit: limit, context) else { return refuseUser(limit: limit, context) }
@@ -268,12 +276,19 @@ final class ReplicaConnection: ChannelDuplexHandler {
             parser.maxPayloadBytes = .max
             parser.maxKeptBytes = Self.maxCommandBytes
             parser.nextSequence = 0
-            for user in ["", client.user] { service.refusals.forget(Refusals.Reader(address: client.address, user: user)) }
+            for user in ["", client.user, handshake.user] { service.refusals.forget(Refusals.Reader(address: client.address, user: user)) }
         case .reject(let payload, let error):
             noteRefusedLogin(error)
             send([payload], context)
             close(context)
         }
+    }
+
+    private func refuse(_ flaw: LoginName.Flaw, _ context: ChannelHandlerContext) {
+        let reason = LineLogHandler.onOneLine(flaw.reason, upTo: Refusals.maxReasonBytes)
+        let error = ErrorPacket(.accessDenied, "Access denied: the user name has no valid bounds: \(reason)")
+        noteRefusedLogin(error)
+        fail(error, context)
     }
 
     private func refuseUser(limit: Int, _ context: ChannelHandlerContext) {
@@ -291,7 +306,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
         return service.registry.add(
             ReplicaRegistry.Connection(
-                id: client.id, user: client.user, address: "\(address)", database: session.database, since: .now()),
+                id: client.id, user: client.user, address: "\(address)", database: session.database, since: .now(),
+                boundedName: client.bounds == nil ? nil : handshake.user),
             userLimit: userLimit,
             close: { [loop = context.eventLoop] ending in
                 if case .atOnce = ending { return channel.close(promise: nil) }

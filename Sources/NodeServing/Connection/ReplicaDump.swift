@@ -43,8 +43,10 @@ final class ReplicaDump {
     private let compression: CompressionHandler?
     private let onEnd: (Ending) -> Void
 
-    /// Nil once the last packet was written.
+    /// Nil once the last event was written.
     private var stream: ReplicaStream?
+    /// Takes the place of the stream after the end of the reader's bounds.
+    private var remainder: StreamRemainder?
     /// Whether the reader gets what it asked for, and does not only wait for it.
     private var isServed = false
     /// Whether the stream has nothing to send.
@@ -83,7 +85,9 @@ final class ReplicaDump {
         group.add(self)
         compression?.isStreaming = true
         register(stream)
-        service.registry.closeOtherDumps(of: request.replicaUUID, serverID: request.serverID, as: client.user, than: client.id)
+        if request.bounds == nil {
+            service.registry.closeOtherDumps(of: request.replicaUUID, serverID: request.serverID, as: client.user, than: client.id)
+        }
         var metadata = client.metadata
         metadata["server_id"] = "\(request.serverID)"
         metadata["server_uuid"] = "\(request.replicaUUID)"
@@ -104,7 +108,7 @@ final class ReplicaDump {
             $0.acknowledgedTransactions = request.asksForACKs ? 0 : nil
             $0.activity = .streaming
             $0.serverID = request.serverID
-            $0.serverUUID = request.replicaUUID
+            $0.serverUUID = request.bounds == nil ? request.replicaUUID : ""
             $0.since = .now()
             if case .gtids(let held) = request.start {
                 $0.asksByGTID = true
@@ -121,6 +125,7 @@ final class ReplicaDump {
     /// Takes back what ``start()`` has set up. The connection has ended, or takes commands again.
     func stop() {
         stream = nil
+        remainder = nil
         giveBackLargeBuffers()
         compression?.isStreaming = false
         for timer in timers { timer.cancel() }
@@ -164,13 +169,14 @@ final class ReplicaDump {
                     context.eventLoop.assumeIsolated().scheduleTask(in: Self.betweenTurns) { self.pump() }
                     return
                 }
-                if let farewell, stream.isBetweenEvents { return end(stream, with: farewell) }
+                if let farewell, stream.isBetweenEvents { return sendLast(farewell) }
                 buffersLeft -= 1
                 let fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
                 stream.writer.fillBytes = fillBytes
                 var buffer = group.takeBuffer(fillBytes: fillBytes)
                 let filling = Result { try stream.fill(&buffer) }
-                let isDone = (try? filling.get()) == .caughtUp
+                let isAtEnd = (try? filling.get()) == .ended
+                let isDone = isAtEnd || (try? filling.get()) == .caughtUp
                 // If the node stops, this is not all that there is. So the reader does not get an EOF.
                 let endsHere = isDone && stream.stopsBetweenTransactions
                 if isDone, request.isNonBlocking, !endsHere {
@@ -192,13 +198,14 @@ final class ReplicaDump {
                 }
                 if endsHere { return closeOnceSent() }
                 if request.isNonBlocking { return onEnd(.takesCommands) }
+                if isAtEnd { return rest(after: stream) }
                 isIdle = true
                 // If something became visible after the stream looked and before the flag was set, nothing has woken this dump.
                 guard stream.cursor.isBehind else { return }
                 isIdle = false
             }
         } catch let failure as DumpFailure {
-            end(stream, with: failure)
+            sendLast(failure)
         } catch {
             service.catalog.suspect(error)
             service.logger.error("a dump broke off: \(error)", metadata: client.metadata)
@@ -206,6 +213,16 @@ final class ReplicaDump {
             self.stream = nil
             closeOnceSent()
         }
+    }
+
+    /// The reader has everything inside its bounds. It only gets heartbeats from now on, and needs nothing of the log.
+    private func rest(after stream: ReplicaStream) {
+        guard self.stream != nil else { return }
+        remainder = StreamRemainder(of: stream)
+        giveBackLargeBuffers()
+        self.stream = nil
+        group.remove(self)
+        service.registry.update(client.id) { $0.place = nil }
     }
 
     private func takeLargeBuffers() {
@@ -260,11 +277,12 @@ final class ReplicaDump {
     /// Half a period has passed: sends a heartbeat if nothing was sent in it.
     private func beat(_ half: TimeAmount) {
         // Do not check whether the stream is idle: one that skips transactions which the reader has sends nothing either.
-        guard context.channel.isWritable, let stream, NIODeadline.now() - lastWrite >= half else { return }
+        guard context.channel.isWritable, stream != nil || remainder != nil, NIODeadline.now() - lastWrite >= half else { return }
         var buffer = context.channel.allocator.buffer(capacity: 256)
-        do { try stream.writeHeartbeat(into: &buffer) } catch {
+        remainder?.writeHeartbeat(into: &buffer)
+        do { try stream?.writeHeartbeat(into: &buffer) } catch {
             guard let failure = error as? DumpFailure else { return onEnd(.closes) }
-            return end(stream, with: failure)
+            return sendLast(failure)
         }
         lastWrite = .now()
         context.writeAndFlush(NIOAny(buffer), promise: nil)
@@ -274,12 +292,12 @@ final class ReplicaDump {
 
     /// Takes in an ACK. Nothing waits for it, and a wrong one is ignored.
     func take(_ ack: SemiSyncACK) {
-        guard let stream, let request = unacknowledged.take(ack) else { return }
+        guard let request = unacknowledged.take(ack) else { return }
         service.registry.update(client.id) {
             $0.acknowledgedTransactions = request.transactions
             $0.acknowledgedGTID = request.gtid
             $0.owesACK = !unacknowledged.isEmpty
-            $0.place?.acknowledge(segment: request.segmentIndex, isLast: request.transactions == stream.selection.sentTransactions)
+            $0.place?.acknowledge(segment: request.segmentIndex, isLast: request.transactions == stream?.selection.sentTransactions)
         }
     }
 
@@ -329,28 +347,30 @@ final class ReplicaDump {
 
     /// Ends the dump with an error, after the event that is being sent.
     func end(with failure: DumpFailure) {
-        guard let stream else { return }
+        guard stream != nil || remainder != nil else { return }
         farewell = failure
         context.eventLoop.assumeIsolated().scheduleTask(in: Self.farewellTimeout) { self.onEnd(.closes) }
-        if stream.isBetweenEvents { end(stream, with: failure) } else { pump() }
+        if stream?.isBetweenEvents != false { sendLast(failure) } else { pump() }
     }
 
     /// The node stops: ends the connection after the transaction that is being sent.
     func finish() {
+        if remainder.take() != nil { return closeOnceSent() }
         guard let stream else { return onEnd(.closes) }
         stream.stopsBetweenTransactions = true
         if isIdle { closeOnceSent() } else { pump() }
     }
 
     /// Sends an error in place of the next event, and closes the connection.
-    private func end(_ stream: ReplicaStream, with failure: DumpFailure) {
+    private func sendLast(_ failure: DumpFailure) {
         var metadata = client.metadata
         metadata["error"] = "\(failure)"
         service.logger.notice("a dump was ended", metadata: metadata)
         service.noteRefusal(of: request, from: client, because: failure)
         var buffer = context.channel.allocator.buffer(capacity: 1 << 10)
-        stream.write(payload: failure.packet.encoded(for: client.capabilities), into: &buffer)
-        self.stream = nil
+        var last = remainder ?? stream.map(StreamRemainder.init)
+        last?.write(payload: failure.packet.encoded(for: client.capabilities), into: &buffer)
+        (stream, remainder) = (nil, nil)
         context.write(NIOAny(buffer), promise: nil)
         closeOnceSent()
     }

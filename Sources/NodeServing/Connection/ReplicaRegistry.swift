@@ -21,6 +21,9 @@ package final class ReplicaRegistry: Sendable {
         var since: NIODeadline { didSet { beganAt = UnixTime.now.seconds } }
         /// The same by the wall clock, in seconds since 1970.
         package private(set) var beganAt: UInt64 = 0
+        /// The whole name of a bounded login; nil for other logins. Such a reader is often a restored copy of a server, with the same
+        /// `server_uuid`. So it has no ``serverUUID`` here, and is never taken for that server or for a consumer.
+        package var boundedName: String?
         package var activity = Activity.command
         package var serverID: UInt32 = 0
         package var serverUUID = ""
@@ -70,7 +73,7 @@ package final class ReplicaRegistry: Sendable {
         ///   - serverID: 0 for tools, of which there may be many.
         ///   - user: any client can name any server_uuid, so a client of another user is not the same replica.
         func isDump(of uuid: String, serverID: UInt32, as user: String) -> Bool {
-            guard isDumping, self.user == user, serverUUID == uuid else { return false }
+            guard isDumping, boundedName == nil, self.user == user, serverUUID == uuid else { return false }
             return !uuid.isEmpty || serverID != 0 && self.serverID == serverID
         }
     }

@@ -19,11 +19,13 @@ extension DumpWriter {
             // mysqlbinlog --raw, which always asks for a place, begins its copy of the file again at each FORMAT_DESCRIPTION.
             let hasFormat = isSameFile && request.place != nil
             if !nextIsFormat, !hasFormat, !cursor.format.isEmpty { try writeFormat(endingAt: formatEnd, into: &output) }
-        } else if cursor.position.offset > replica.offset, !selection.hasSkipped, let start = request.place {
+        } else if cursor.position.offset > replica.offset, !selection.hasSkipped || request.held == nil, let start = request.place {
             // The log has no events in between. If they are missing in a later epoch's first file, they were in older files already. If
             // they are missing where the log begins, a reader that began earlier in the file would miss them.
             let isLogsFirstFile = cursor.segment.startState.isFirstContact && cursor.segment.startState.file == replica.file
-            if isLogsFirstFile, start.file == replica.file, start.offset < replica.offset { throw DumpFailure.unknownFile }
+            if isLogsFirstFile, !selection.hasSkipped, start.file == replica.file, start.offset < replica.offset {
+                throw DumpFailure.unknownFile
+            }
             replica.offset = cursor.position.offset
             writeRotate(into: &output)
         }

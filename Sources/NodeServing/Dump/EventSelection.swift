@@ -3,11 +3,14 @@ import Log
 import NodeBase
 
 /// The part of a dump that selects: which events at a ``LogCursor`` the reader gets. It leaves out aborted transactions, those that the
-/// reader has, and everything before the place that it asked for.
+/// reader has, everything before the place that it asked for, and everything outside its bounds.
 final class EventSelection {
     private let request: ReplicaRequest
     private let cursor: LogCursor
 
+    private var bounds: DumpBounds?
+    /// Whether the cursor stands where the bounds end the dump. It must not move any further.
+    private(set) var isAtEnd = false
     /// The place that the reader asked for; nil once it was reached, and if there is none.
     private(set) var awaitedStart: BinlogFiles.Place?
     /// Whether the reader already has the current transaction.
@@ -25,6 +28,7 @@ final class EventSelection {
         self.request = request
         self.cursor = cursor
         awaitedStart = start
+        bounds = request.bounds
     }
 
     /// Whether the reader gets all events up to the next one that begins a transaction or a file, and has missed none before them.
@@ -40,6 +44,11 @@ final class EventSelection {
         case .middle, .end: break
         }
         if header.chunk == .whole || header.chunk == .begin { isSkippingTransaction = false }
+    }
+
+    /// Ends a bounded dump before a segment if an operator has skipped the transaction at its end, which then has no events.
+    func checkEnd(before next: Segment) {
+        if bounds?.end(in: next.startState.executed) != nil { isAtEnd = true }
     }
 
     /// After transactions that an operator has skipped, a segment begins. A replica that continued there would lack them without an error.
@@ -63,18 +72,23 @@ final class EventSelection {
         switch header.type {
         case .gtid, .gtidTagged:
             isSkippingTransaction = false
-            guard let gtid = try GTIDEvent(decoding: event, checksum: cursor.checksum).gtid else {
-                throw cursor.damaged("a transaction has no GTID")
+            let opening = try GTIDEvent(decoding: event, checksum: cursor.checksum)
+            guard let gtid = opening.gtid else { throw cursor.damaged("a transaction has no GTID") }
+            let verdict = bounds?.take(gtid, committedAt: opening.commitTime ?? UInt64(header.timestamp) * 1_000_000)
+            let hasReached = try hasReachedStart(eventBytes: UInt64(header.eventLength))
+            if verdict == .end {
+                guard hasReached, request.held?.contains(gtid) != true else { throw DumpFailure.pastEnd(gtid) }
+                isAtEnd = true
+                return false
             }
             cursor.walked.insert(gtid)
-            guard try hasReachedStart(eventBytes: UInt64(header.eventLength)) else { return false }
-            if case .gtids(let held) = request.start {
-                isSkippingTransaction = held.contains(gtid)
-                if isSkippingTransaction {
-                    if cursor.isInRun { isSkippingRun = true }
-                    hasSkipped = true
-                    return false
-                }
+            guard hasReached else { return false }
+            if case .gtids(let held) = request.start { isSkippingTransaction = held.contains(gtid) }
+            if isSkippingTransaction || verdict == .beforeBeginning {
+                isSkippingTransaction = true
+                if cursor.isInRun { isSkippingRun = true }
+                hasSkipped = true
+                return false
             }
             lastGTID = gtid
             sentTransactions += 1

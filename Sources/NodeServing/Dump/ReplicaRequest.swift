@@ -32,10 +32,17 @@ struct ReplicaRequest: Sendable {
     var writeTimeoutSeconds: Int64 = 60
     /// Empty for tools.
     var replicaUUID: String
+    /// Nil unless the login is bounded.
+    var bounds: DumpBounds?
 
     /// The place that the reader asked for, in either way; nil if it asked only by GTID.
     var place: UpstreamPosition? {
         if case .position(let place) = start { place } else { firstPlace }
+    }
+
+    /// The transactions that the reader has; nil if it asks by position.
+    var held: GTIDSet? {
+        if case .gtids(let held) = start { held } else { nil }
     }
 
     /// Whether the reader is asked to acknowledge transactions.

@@ -17,6 +17,7 @@ struct ReplicaStart {
         let segments = catalog.segments().filter { $0.startState.epoch > 0 && $0.firstIndex <= snapshot.visibleIndex }
         guard let first = segments.first else { throw DumpFailure.empty }
         if request.expandsPayloads, !request.isNonBlocking, case .position = request.start { throw DumpFailure.expandedByPosition }
+        if let held = request.held, let end = request.bounds?.end(in: held) { throw DumpFailure.pastEnd(end) }
         let checkpoint: DumpCheckpoint?
         if let target = request.place, !target.file.isEmpty {
             let place = try files.find(target, in: segments, snapshot, canWait: !request.isNonBlocking)
@@ -37,5 +38,7 @@ struct ReplicaStart {
             checkpoint = nil
         }
         self.checkpoint = checkpoint ?? DumpCheckpoint(segment.startState, in: segment, at: segment.firstEntryOffset)
+        // From here on, the dump itself sees each transaction.
+        if let end = request.bounds?.end(in: self.checkpoint.executed) { throw DumpFailure.pastEnd(end) }
     }
 }

@@ -36,7 +36,11 @@ extension ReplicaStream {
             }
             let event = rest.extracting(0..<length)
             if header.type == .gtid || header.type == .gtidTagged { writer.isInTransaction = false }
-            if try selection.isWanted(header, event, hasBegun: writer.hasBegun) { try writer.write(header, event, into: &output) }
+            if try selection.isWanted(header, event, hasBegun: writer.hasBegun) {
+                try writer.write(header, event, into: &output)
+            } else if selection.isAtEnd {
+                return consumed
+            }
             cursor.position.offset += UInt64(length)
             consumed += length
         }

@@ -30,6 +30,8 @@ final class ReplicaStream {
         case awaitsBlock
         /// Everything visible has been written.
         case caughtUp
+        /// Everything inside the reader's bounds has been written. There will never be more.
+        case ended
     }
 
     let request: ReplicaRequest
@@ -79,16 +81,23 @@ final class ReplicaStream {
             let isAtEndOfEntry = !cursor.isInRun && isInEvents && cursor.reader.payloadRemaining == 0
             requestedACK = writer.finishRequest(isAtEndOfEntry: isAtEndOfEntry, in: &output)
         }
-        guard progress == .caughtUp, !writer.hasBegun || selection.hasSkipped else { return progress }
+        guard progress == .caughtUp || progress == .ended else { return progress }
+        // A reader by position would get a ROTATE for each transaction that is skipped while it waits for its beginning.
+        let mustCorrect = !writer.hasBegun || (selection.hasSkipped && request.held != nil)
+        guard mustCorrect || progress == .ended else { return progress }
         // Nothing may follow an event that asks for an ACK.
         if writer.packets.hasAskedForACK { return .more }
-        try writer.correctPosition(nextIsFormat: false, into: &output)
-        return .caughtUp
+        if mustCorrect { try writer.correctPosition(nextIsFormat: false, into: &output) }
+        // All later heartbeats are the same, so the reader's count must be right from now on.
+        if progress == .ended, writer.replica.excessBytes > 0, !request.isNonBlocking, request.heartbeatNanoseconds != nil {
+            try writer.writePosition(into: &output)
+        }
+        return progress
     }
 
     private func copyEntries(into output: inout ByteBuffer) throws -> Progress {
         var walkedBytes: UInt64 = 0
-        while output.readableBytes < writer.fillBytes, walkedBytes < Self.walkBytes, !writer.packets.hasAskedForACK {
+        while output.readableBytes < writer.fillBytes, walkedBytes < Self.walkBytes, !writer.packets.hasAskedForACK, !selection.isAtEnd {
             let (before, place) = (cursor.segment.firstIndex, cursor.reader.offset)
             defer { if cursor.segment.firstIndex == before { walkedBytes += cursor.reader.offset - place } }
             if writer.packets.eventBytesLeft > 0 {
@@ -106,7 +115,7 @@ final class ReplicaStream {
                 guard progress == .more else { return progress }
             }
         }
-        return .more
+        return selection.isAtEnd ? .ended : .more
     }
 
     /// Moves to the next entry that is visible, if there is one.
@@ -134,7 +143,7 @@ final class ReplicaStream {
         return .more
     }
 
-    /// Moves to the next segment; false if none is visible yet.
+    /// Moves to the next segment, unless the bounds end before it; false if none is visible yet.
     private func nextSegment(_ output: inout ByteBuffer) throws -> Bool {
         guard let next = try cursor.nextSegment() else {
             try writer.endFormat(before: nil, into: &output)
@@ -142,6 +151,8 @@ final class ReplicaStream {
         }
         // The file ended here, and the next one may have another format.
         if next.start.file != cursor.position.file { try writer.endFormat(before: nil, into: &output) }
+        selection.checkEnd(before: next)
+        if selection.isAtEnd { return true }
         try selection.checkNothingIsSkipped(before: next)
         cursor.enter(next)
         return true

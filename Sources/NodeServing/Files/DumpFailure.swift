@@ -39,6 +39,14 @@ struct DumpFailure: Error, CustomStringConvertible {
         return failure
     }
 
+    /// A bounded reader is past the end of its dump.
+    ///
+    /// - Parameter end: the transaction before which the dump ends.
+    static func pastEnd(_ end: GTID) -> DumpFailure {
+        fatal(
+            "The user name ends this dump before the transaction \(end), but the reader has this transaction already, or begins after it.")
+    }
+
     /// A replica shows about a thousand bytes of an error.
     private static let maxNamesBytes = 600
 

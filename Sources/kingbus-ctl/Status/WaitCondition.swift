@@ -31,10 +31,12 @@ struct WaitCondition {
         let missing = wanted.subtracting(executed)
         guard missing.isEmpty else { return "\(status.node) lacks \(missing)" }
         guard goal == .replicas else { return nil }
-        if status.replicas.isEmpty { return "no replica is connected" }
+        // A bounded reader may never get the transactions.
+        let replicas = status.replicas.filter { $0.bounded != true }
+        if replicas.isEmpty { return "no replica is connected" }
         let index = self.index ?? status.appliedIndex
         self.index = index
-        let obstacles = status.replicas.compactMap { obstacle(at: $0, index, status.members) }
+        let obstacles = replicas.compactMap { obstacle(at: $0, index, status.members) }
         return obstacles.isEmpty ? nil : obstacles.joined(separator: ", ")
     }
 

@@ -92,7 +92,8 @@ struct ClusterObserver: Sendable {
             // A connection may wait although an entry was committed just now: it has not been woken up yet.
             let isWaiting = connection.activity == .waiting && connection.sentIndex >= state.visibleIndex && !connection.owesACK
             var status = ReplicaStatus(
-                id: UInt64(connection.id), node: identity.name, user: connection.user, address: connection.address,
+                id: UInt64(connection.id), node: identity.name, user: connection.boundedName ?? connection.user,
+                address: connection.address,
                 serverID: connection.serverID, serverUUID: connection.serverUUID.isEmpty ? nil : connection.serverUUID,
                 state: isWaiting ? .waiting : .streaming, sentGTID: connection.sentGTID.map { "\($0)" },
                 acknowledgedGTID: connection.acknowledgedGTID.map { "\($0)" },
@@ -104,6 +105,11 @@ struct ClusterObserver: Sendable {
                     }, lagSeconds: isWaiting ? 0 : lagSeconds(connection), since: UnixTime.text(connection.beganAt))
             let registered = state.settings.failover.servers.first { $0.serverUUID == connection.serverUUID }
             status.name = registered?.name ?? (connection.reportedHost.isEmpty ? nil : connection.reportedHost)
+            if connection.boundedName != nil {
+                // It is not meant to have the whole log.
+                (status.bounded, status.lagTransactions, status.lagSeconds) = (true, nil, nil)
+                if connection.activity == .waiting { status.state = .waiting }
+            }
             return status
         }
     }

@@ -18,7 +18,7 @@ extension LogNeeds {
         self.isDiskLow = isDiskLow
         readers = Set(connections.compactMap { $0.place?.segment.firstIndex }).sorted()
         for connection in connections {
-            guard let place = connection.place, names.contains(connection.user) else { continue }
+            guard let place = connection.place, connection.boundedName == nil, names.contains(connection.user) else { continue }
             consumers[connection.user] = min(consumers[connection.user] ?? .max, place.neededIndex(at: now))
         }
     }

@@ -12,8 +12,9 @@ struct RecentReplicas {
         case server(user: String, uuid: String)
         case tool(user: String, serverID: UInt32, host: String)
 
-        /// Nil for a tool without a server_id, such as mysqlbinlog. It is expected to end.
+        /// Nil for a tool without a server_id, such as mysqlbinlog, and for a bounded reader. They are expected to end.
         init?(_ replica: ReplicaStatus) {
+            guard replica.bounded != true else { return nil }
             if let uuid = replica.serverUUID {
                 self = .server(user: replica.user, uuid: uuid)
             } else if replica.serverID != 0 {

@@ -83,6 +83,7 @@ enum AdminSamples {
         var answer = plainStatus
         answer.maintenance = []
         answer.replicas[0].name = "db2"
+        answer.replicas[0].bounded = true
         answer.goneReplicas = [GoneReplica(plainStatus.replicas[0], lastSeen: "2026-01-31T10:20:30Z")]
         return answer
     }()

@@ -1,0 +1,95 @@
+import Common
+
+/// The name in a login: a user, and the bounds of its dumps.
+///
+///     repl+since=20261225T100000Z+until=20261225T103000.25Z
+///     repl+before=3e11fa47-71ca-11e1-9e33-c80aa9429562:23
+struct LoginName {
+    /// Why a name is refused. A reader that was served without the bound that it meant would get transactions that it must not have.
+    struct Flaw: Error, Hashable {
+        var reason: String
+    }
+
+    /// MySQL's clients cut a name at this size, and the rest of a GTID's number would be another valid number.
+    static let maxBytes = 95
+    private static let keys = ["since", "until", "before"]
+
+    /// The user whose password counts.
+    let user: String
+    /// Nil for a name without bounds.
+    let bounds: Result<DumpBounds?, Flaw>
+
+    /// A name that has no bounds, whatever it looks like.
+    init(user: String) {
+        self.user = user
+        bounds = .success(nil)
+    }
+
+    /// A node without users accepts every name, so everything that looks like a bound must be a valid one.
+    init(parsing name: String) {
+        let parts = name.utf8.split(separator: UInt8(ascii: "+"), omittingEmptySubsequences: false).map { String(Substring($0)) }
+        let first = parts.dropFirst().firstIndex { $0.contains("=") || Self.keys.contains(where: $0.lowercased().hasPrefix) } ?? parts.count
+        let user = parts[..<first].joined(separator: "+")
+        self.user = user
+        bounds = Result { () throws(Flaw) in
+            guard name.utf8.count <= Self.maxBytes else {
+                throw Flaw(reason: "the name has more than \(Self.maxBytes) bytes, so the client may have cut off a part of it")
+            }
+            let beforeEqualsSigns = user.lowercased().split(separator: "=", omittingEmptySubsequences: false).dropLast()
+            guard !beforeEqualsSigns.contains(where: { Self.keys.contains(where: $0.hasSuffix) }) else {
+                throw Flaw(reason: "a bound must follow the user's name and a plus sign, as in repl+until=20261225T103000Z")
+            }
+            return first == parts.count ? nil : try Self.bounds(of: parts[first...])
+        }
+    }
+
+    private static func bounds(of parts: ArraySlice<String>) throws(Flaw) -> DumpBounds {
+        var bounds = DumpBounds()
+        var seen: Set<Substring> = []
+        for part in parts {
+            let key = part.prefix { $0 != "=" }
+            let value = part.dropFirst(key.count + 1)
+            guard seen.insert(key).inserted else { throw Flaw(reason: "'\(key)' is given twice") }
+            switch key {
+            case "since": bounds.since = try microseconds(value)
+            case "until": bounds.until = try microseconds(value)
+            case "before":
+                guard let gtid = try? GTID(parsing: value) else { throw Flaw(reason: "'\(value)' is not one GTID, such as UUID:23") }
+                bounds.before = gtid
+            default: throw Flaw(reason: "'\(part)' is not a bound; use since=TIME, until=TIME or before=GTID")
+            }
+        }
+        if let since = bounds.since, let until = bounds.until, since > until { throw Flaw(reason: "'since' is later than 'until'") }
+        return bounds
+    }
+
+    /// Reads `20261225T103000Z` or `20261225T103000.25Z`.
+    private static func microseconds(_ text: Substring) throws(Flaw) -> UInt64 {
+        let flaw = Flaw(reason: "'\(text)' is not a time in UTC, such as 20261225T103000Z or 20261225T103000.25Z")
+        var rest = Array(text.utf8)[...]
+        func take(_ mark: Unicode.Scalar) -> Bool { rest.popFirst() == UInt8(ascii: mark) }
+        func number(_ digits: Int) -> UInt64? {
+            defer { rest = rest.dropFirst(digits) }
+            guard rest.count >= digits, rest.prefix(digits).allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains) else { return nil }
+            return UInt64(String(decoding: rest.prefix(digits), as: UTF8.self))
+        }
+        guard let year = number(4), let month = number(2), let day = number(2), take("T"), let hour = number(2), let minute = number(2),
+            let second = number(2), rest.popLast() == UInt8(ascii: "Z"), year >= 1970, day >= 1, hour < 24, minute < 60, second < 60
+        else { throw flaw }
+        var fraction: UInt64 = 0
+        if !rest.isEmpty {
+            guard take("."), (1...6).contains(rest.count) else { throw flaw }
+            rest += repeatElement(UInt8(ascii: "0"), count: 6 - rest.count)
+            guard let digits = number(6) else { throw flaw }
+            fraction = digits
+        }
+        // Years begin in March, as in `civilDate(daysSince1970:)`.
+        let years = month <= 2 ? year - 1 : year
+        let daysBeforeYear: UInt64 = years * 365 + years / 4 - years / 100 + years / 400
+        let daysBeforeMonth: UInt64 = (153 * ((month + 9) % 12) + 2) / 5
+        let days = max(daysBeforeYear + daysBeforeMonth + day, 719_469) - 719_469
+        guard civilDate(daysSince1970: days) == (year, month, day) else { throw flaw }
+        let seconds: UInt64 = days * 86400 + hour * 3600 + minute * 60 + second
+        return seconds * 1_000_000 + fraction
+    }
+}
