@@ -26,6 +26,8 @@ public struct LogError: Error, Hashable, Sendable {
     public var reason: String
     /// What the user can do about it, as a phrase without a full stop.
     public var hint: String?
+    /// The original error of a ``File`` that is not on a disk. Comparisons ignore it.
+    package var cause: (any Error)?
 
     public init(
         _ code: Code, file: String, offset: UInt64? = nil, index: UInt64? = nil, _ reason: String, hint: String? = nil
@@ -36,6 +38,16 @@ public struct LogError: Error, Hashable, Sendable {
         self.index = index
         self.reason = reason
         self.hint = hint
+    }
+
+    public static func == (left: LogError, right: LogError) -> Bool {
+        (left.code, left.file, left.offset, left.index, left.reason, left.hint)
+            == (right.code, right.file, right.offset, right.index, right.reason, right.hint)
+    }
+
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(file)
+        hasher.combine(reason)
     }
 }
 

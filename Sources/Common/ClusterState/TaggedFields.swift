@@ -1,11 +1,13 @@
 /// Writes records as fields, each with its tag (16 bits) and length (32 bits) before it, so that later versions can add fields.
-struct TaggedFieldWriter {
+package struct TaggedFieldWriter {
     /// The bytes of a field's tag and length.
     static let overheadBytes = 6
 
-    private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
 
-    mutating func field(_ tag: UInt16, _ value: [UInt8]) {
+    package init() {}
+
+    package mutating func field(_ tag: UInt16, _ value: [UInt8]) {
         precondition(value.count <= UInt32.max)
         bytes.append(littleEndian: tag)
         bytes.append(littleEndian: UInt32(value.count))
@@ -25,18 +27,18 @@ struct TaggedFieldWriter {
 
 /// Reads what ``TaggedFieldWriter`` wrote. A field that the reader does not know is an error: a node must not drop state that a newer one
 /// wrote.
-struct TaggedFieldReader: ~Escapable {
+package struct TaggedFieldReader: ~Escapable {
     private var reader: ByteReader
-    private(set) var tag: UInt16 = 0
+    package private(set) var tag: UInt16 = 0
     /// Where the current field's value begins.
     private(set) var offset = 0
 
     @_lifetime(copy bytes)
-    init(_ bytes: RawSpan) { reader = ByteReader(bytes) }
+    package init(_ bytes: RawSpan) { reader = ByteReader(bytes) }
 
     /// Moves to the next field and returns its value, or nil at the end.
     @_lifetime(copy self)
-    mutating func next() throws(CodecError) -> RawSpan? {
+    package mutating func next() throws(CodecError) -> RawSpan? {
         if reader.isAtEnd { return nil }
         tag = try reader.uint16()
         let count = Int(try reader.uint32())

@@ -71,7 +71,7 @@ public protocol File: AnyObject, Sendable {
 
 extension File {
     /// Reads until `buffer` is full or the file ends, and returns how many bytes.
-    func readFully(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(LogError) -> Int {
+    package func readFully(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(LogError) -> Int {
         var done = 0
         while done < buffer.count {
             let count = try read(at: offset + UInt64(done), into: UnsafeMutableRawBufferPointer(rebasing: buffer[done...]))
@@ -82,7 +82,7 @@ extension File {
     }
 
     /// At most `count` bytes from `offset`; fewer if the file ends.
-    func bytes(at offset: UInt64, count: Int) throws(LogError) -> [UInt8] {
+    package func bytes(at offset: UInt64, count: Int) throws(LogError) -> [UInt8] {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: count, alignment: 16)
         defer { buffer.deallocate() }
         let read = try readFully(at: offset, into: buffer)

@@ -14,12 +14,13 @@ struct SegmentBeginning {
         opening path: String, firstIndex: UInt64, _ fileSystem: any FileSystem, mode: FileMode = .readWrite
     ) throws(SegmentFailure) {
         let file: any File
-        do throws(LogError) {
-            file = try fileSystem.open(path, mode)
-            fileBytes = try file.size()
-        } catch {
-            throw SegmentFailure(error)
-        }
+        do throws(LogError) { file = try fileSystem.open(path, mode) } catch { throw SegmentFailure(error) }
+        try self.init(file, firstIndex: firstIndex)
+    }
+
+    init(_ file: any File, firstIndex: UInt64) throws(SegmentFailure) {
+        let path = file.path
+        do throws(LogError) { fileBytes = try file.size() } catch { throw SegmentFailure(error) }
         var entries = VerifiedEntries(file)
         // An empty file, or one that ends before its first entry does, makes this throw.
         guard try entries.next(), let entry = entries.verifier.entry, let startState = entries.verifier.startState,

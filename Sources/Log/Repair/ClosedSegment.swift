@@ -3,16 +3,22 @@ import Common
 /// The required contents of a segment file that another one follows. The next file's segment entry names them, so that any member's copy of
 /// the file can be checked.
 public struct ClosedSegment: Sendable {
-    /// The log's state after the file's last entry.
-    let end: LogState
+    /// The state that the next file begins with: the log's after this file's last entry.
+    package let end: LogState
 
     /// - Parameter next: the state that the segment entry of the next file carries.
-    init(before next: LogState) { end = next }
+    package init(before next: LogState) { end = next }
 
     /// Index of the segment entry that the file begins with.
     public var firstIndex: UInt64 { end.segment.firstIndex }
     public var lastIndex: UInt64 { end.index }
     public var byteCount: UInt64 { end.segment.byteCount }
+
+    /// Whether a file is this segment, if a ``SegmentVerifier`` has this state at its end.
+    package func ends(with state: LogState) -> Bool {
+        // The chain covers every header, and with it every payload.
+        state.index == end.index && state.term == end.term && state.chain == end.chain && state.segment == end.segment
+    }
 }
 
 extension SegmentCatalog {

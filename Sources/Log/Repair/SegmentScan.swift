@@ -16,15 +16,19 @@ public final class SegmentScan: @unchecked Sendable {  // One task at a time use
     private var entries: VerifiedEntries
 
     /// - Throws: ``LogError``: `corruption` if the file has another length than it must have.
-    init(_ path: String, as contents: ClosedSegment, _ fileSystem: any FileSystem) throws(LogError) {
-        let file = try fileSystem.open(path, .read)
+    convenience init(_ path: String, as contents: ClosedSegment, _ fileSystem: any FileSystem) throws(LogError) {
+        try self.init(try fileSystem.open(path, .read), as: contents)
+    }
+
+    /// - Throws: ``LogError``: `corruption` if the file has another length than it must have.
+    package init(_ file: any File, as contents: ClosedSegment) throws(LogError) {
+        path = file.path
         let byteCount = try file.size()
         guard byteCount == contents.byteCount else {
             throw LogError(
                 .corruption, file: path, offset: min(byteCount, contents.byteCount),
                 "the file has \(byteCount) bytes and was left at \(contents.byteCount)")
         }
-        self.path = path
         self.contents = contents
         firstIndex = contents.firstIndex
         lastIndex = contents.lastIndex
@@ -64,11 +68,8 @@ public final class SegmentScan: @unchecked Sendable {  // One task at a time use
     private func checkEnd() throws(LogError) {
         guard let state = entries.verifier.state else { return }
         let isComplete: Bool
-        if let end = contents?.end {
-            // The chain covers every header, and with it every payload.
-            isComplete =
-                offset == end.segment.byteCount && state.index == end.index && state.term == end.term && state.chain == end.chain
-                && state.segment == end.segment
+        if let contents {
+            isComplete = offset == contents.byteCount && contents.ends(with: state)
         } else {
             isComplete = state.index >= lastIndex && state.segment.firstIndex == firstIndex
         }

@@ -12,7 +12,7 @@ public final class Segment: Sendable {
     public let startState: LogState
     /// Where the segment entry begins, after the binlog file's header, in bytes.
     public let firstEntryOffset: UInt64
-    let file: any File
+    package let file: any File
 
     private let size: Atomic<UInt64>
     private let abortedRun = Atomic<UInt64>(0)
@@ -71,6 +71,17 @@ public final class Segment: Sendable {
 }
 
 extension Segment {
+    /// Opens a segment that is not a file of the log, such as one in an archive. It reads and checks the file's beginning.
+    ///
+    /// - Parameter contents: the file's required contents, if it is closed. They name a transaction that was aborted at its end.
+    /// - Throws: ``LogError``: `corruption` if the file does not begin with the segment entry `firstIndex`.
+    package static func reading(_ file: any File, firstIndex: UInt64, contents: ClosedSegment?) throws(LogError) -> Segment {
+        let segment: Segment
+        do throws(SegmentFailure) { segment = try SegmentBeginning(file, firstIndex: firstIndex).segment } catch { throw error.error }
+        segment.setAbortedRunIndex(contents?.end.abortedRunIndex ?? 0)
+        return segment
+    }
+
     /// Fills `buffer` with the file's bytes from `offset` on.
     ///
     /// - Throws: ``LogError`` if the disk fails, or the file ends before the buffer is full.
