@@ -104,12 +104,15 @@ extension Consensus {
     /// - Parameters:
     ///   - floor: the index of a segment entry that this node has applied. Any other index is rejected. If there are no entries before it, nothing is
     ///     proposed.
+    ///   - force: whether segments may be purged that the archive lacks. Otherwise, that is rejected.
     ///   - completion: called once, on this loop.
-    package func purge(below floor: UInt64, completion: @escaping @Sendable (Outcome) -> Void) {
+    package func purge(below floor: UInt64, force: Bool = false, completion: @escaping @Sendable (Outcome) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader else { return completion(.rejected) }
         guard floor > committed.snapshot.state.purgeFloor, floor > raft.log.firstIndex else { return completion(.committed) }
         guard floor <= appliedIndex, log.catalog.segment(holding: floor)?.firstIndex == floor else { return completion(.rejected) }
+        // The last settings count, committed or not: they are committed before this entry is.
+        guard force || floor <= factory.state.settings.archive?.archivedBelow ?? .max else { return completion(.rejected) }
         // An earlier purge that is not committed yet may be lost. So a repeated request gets an entry of its own.
         let floor = max(floor, factory.state.purgeFloor)
         let term = raft.term
@@ -118,6 +121,18 @@ extension Consensus {
                 try factory.purge(below: floor, term: term, commitIndex: commitIndex)
             }
         }
+        pump()
+    }
+
+    /// Begins a new segment, if the last one is still the one at `firstIndex`. This is rejected inside a transaction.
+    ///
+    /// - Parameter completion: called once, on this loop.
+    package func rollSegment(at firstIndex: UInt64, completion: @escaping @Sendable (Outcome) -> Void) {
+        loop.preconditionInEventLoop()
+        guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.segment.firstIndex == firstIndex,
+            factory.state.openRun == nil
+        else { return completion(.rejected) }
+        perform { () throws(CodecError) in try appendSegment(factory.state, completion: completion) }
         pump()
     }
 

@@ -26,6 +26,14 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case consumerPurged = "consumer_purged"
     case definitionsUnavailable = "definitions_unavailable"
 
+    // MARK: The archive
+
+    case archiveBehind = "archive_behind"
+    case archiveUnreachable = "archive_unreachable"
+    case archivePaused = "archive_paused"
+    case archiveGap = "archive_gap"
+    case archiveDamaged = "archive_damaged"
+
     // MARK: The registered MySQL servers
 
     case noPrimary = "no_primary"

@@ -11,6 +11,8 @@ public struct ClusterSettings: Hashable, Sendable {
     public var consumers: [Consumer]
     public var failover = FailoverSettings()
     package var history = History()
+    /// Nil if the log is not archived.
+    package var archive: ArchiveSettings?
     /// A fixed text, sealed with the key of the secret file. A node uses it to check that it has the same key. Empty without secrets.
     public var keyCheck: [UInt8]
     /// Which fields and entry kinds the log may have; see ``checkLevel(_:)``.
@@ -85,6 +87,8 @@ extension ClusterSettings {
     }
 
     /// All encrypted passwords. Every new one belongs here and in ``replaceSealed(_:)``. Otherwise it is lost when the secret changes.
+    ///
+    /// The secrets of the archive are not among them, because a new case of ``PasswordOwner`` would break programs that use the library.
     public var sealedPasswords: [(owner: PasswordOwner, sealed: [UInt8])] {
         var passwords: [(owner: PasswordOwner, sealed: [UInt8])] = []
         if !upstream.sealedPassword.isEmpty { passwords.append((.upstream, upstream.sealedPassword)) }
@@ -112,6 +116,11 @@ extension ClusterSettings {
             }
         }
         for index in failover.servers.indices { replace(&failover.servers[index].sealedPassword) }
+        if var archive {
+            replace(&archive.sealedCredentials)
+            for index in archive.sealedKeys.indices { replace(&archive.sealedKeys[index]) }
+            self.archive = archive
+        }
     }
 }
 

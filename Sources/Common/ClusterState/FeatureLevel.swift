@@ -21,8 +21,8 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``ClusterSettings``: the registered MySQL servers and the step of a failover (fields 15 to 19).
     case four = 4
     /// ``ClusterSettings/User``: whether it may ask for the definitions of tables (field 5). ``ClusterSettings``: the policy of
-    /// failover, maintenance, scheduled events and the history (fields 20 to 23). ``RegisteredServer``: its zone (field 9). ``PrimaryStep``:
-    /// the causes 4 and 5.
+    /// failover, maintenance, scheduled events, the history and the archive (fields 20 to 24). ``RegisteredServer``: its zone (field 9).
+    /// ``PrimaryStep``: the causes 4 and 5.
     case five = 5
 
     /// The highest level that this build reads and writes.
@@ -107,6 +107,7 @@ extension ClusterSettings {
         Addition("the list of scheduled events", .five) { $0.failover.scheduledEvents != ScheduledEvents() },
         Addition("this cause of a failover", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
         Addition("the history", .five) { $0.history != History() },
+        Addition("an archive", .five) { $0.archive != nil },
     ]
 
     /// Something is set that some members cannot read.

@@ -33,7 +33,13 @@ extension LogState {
         switch header.kind {
         case .segment: return try foldSegment(header, payload)
         case .noop: break
-        case .membership: membership = try Membership(decoding: payload)
+        case .membership:
+            let next = try Membership(decoding: payload)
+            // Only a forced new cluster keeps no member. The former cluster may still write the archive, and this may be a copy for a test.
+            if !next.members.contains(where: { member in membership.members.contains { $0.isSame(as: member) } }) {
+                settings.archive?.pause = .newCluster
+            }
+            membership = next
         case .settings:
             let next = try ClusterSettings(decoding: payload)
             // The log may already have fields that only the higher level allows.

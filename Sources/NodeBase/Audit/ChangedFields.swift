@@ -71,6 +71,16 @@ extension ClusterSettings {
             fields["server \(server.name)"] = .text(server.summary)
             fields["server \(server.name) password"] = .secret(server.sealedPassword)
         }
+        if let archive {
+            fields["archive"] = .text(archive.url)
+            fields["archive_timeline"] = .text(archive.timeline.id)
+            fields["archive_interval_ms"] = .text("\(archive.intervalMilliseconds)")
+            fields["archive_when_full"] = .text("\(archive.whenFull)")
+            if let age = archive.retainAge { fields["archive_retain_age"] = .text("\(age)") }
+            if let bytes = archive.retainBytes { fields["archive_retain_bytes"] = .text("\(bytes)") }
+            if !archive.sealedCredentials.isEmpty { fields["archive_credentials"] = .secret(archive.sealedCredentials) }
+            if !archive.sealedKeys.isEmpty { fields["archive_keys"] = .secret(archive.sealedKeys.flatMap { $0 }) }
+        }
         return fields
     }
 }

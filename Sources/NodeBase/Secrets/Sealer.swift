@@ -11,6 +11,8 @@ package final class Sealer: Sendable {
     static let keyBytes = SecretKey.byteCount
     /// The label of the passwords for MySQL servers.
     package static let serverPasswordLabel = "upstream-password"
+    package static let archiveCredentialsLabel = "archive-credentials"
+    package static let archiveKeyLabel = "archive-key"
     private static let checkLabel = "key-check"
     /// The text that is sealed as the key check.
     private static let checkText = Array("kingbus".utf8)
@@ -106,7 +108,7 @@ package final class Sealer: Sendable {
         // Equal values stay equal: the upstream's password may be a copy of a registered server's.
         var renewed: [[UInt8]: [UInt8]] = [:]
         for value in Self.sealedValues(settings) where renewed[value.sealed] == nil && !value.isSealed(with: keys[0]) {
-            let known = value.owner == nil ? Self.checkText : nil
+            let known = value.label == Self.checkLabel ? Self.checkText : nil
             guard let plain = known ?? keys.lazy.compactMap({ $0.open(value.sealed, label: value.label) }).first else { continue }
             renewed[value.sealed] = try keys[0].seal(plain, label: value.label)
         }
@@ -115,18 +117,28 @@ package final class Sealer: Sendable {
     }
 
     private struct SealedValue {
-        /// Nil for the key check.
-        var owner: ClusterSettings.PasswordOwner?
+        var label: String
         var sealed: [UInt8]
-
-        var label: String { owner?.label ?? Sealer.checkLabel }
+        /// Its name in ``SecretReport/unreadable``; nil if it is not reported there.
+        var name: String?
 
         func isSealed(with key: SecretKey) -> Bool { key.open(sealed, label: label) != nil }
     }
 
     private static func sealedValues(_ settings: ClusterSettings) -> [SealedValue] {
-        let check = settings.keyCheck.isEmpty ? [] : [SealedValue(owner: nil, sealed: settings.keyCheck)]
-        return check + settings.sealedPasswords.map { SealedValue(owner: $0.owner, sealed: $0.sealed) }
+        let check = settings.keyCheck.isEmpty ? [] : [SealedValue(label: checkLabel, sealed: settings.keyCheck)]
+        var values =
+            check
+            + settings.sealedPasswords.map { owner, sealed in
+                // The upstream has a copy of the primary's password.
+                let isCopy = owner == .upstream && settings.failover.primary != nil
+                return SealedValue(label: owner.label, sealed: sealed, name: isCopy ? nil : owner.name)
+            }
+        guard let archive = settings.archive else { return values }
+        if !archive.sealedCredentials.isEmpty {
+            values.append(SealedValue(label: archiveCredentialsLabel, sealed: archive.sealedCredentials, name: "archive credentials"))
+        }
+        return values + archive.sealedKeys.map { SealedValue(label: archiveKeyLabel, sealed: $0, name: "archive key") }
     }
 
     private static func report(_ keys: [SecretKey], _ settings: ClusterSettings) -> SecretReport {
@@ -134,11 +146,10 @@ package final class Sealer: Sendable {
         for value in sealedValues(settings) where !value.isSealed(with: keys[0]) {
             if keys.contains(where: value.isSealed(with:)) {
                 report.needsOther = true
-            } else if let owner = value.owner {
-                // The upstream has a copy of the primary's password.
-                if owner != .upstream || settings.failover.primary == nil { report.note(unreadable: owner) }
-            } else {
+            } else if value.label == checkLabel {
                 report.lacksClusterSecret = true
+            } else if let name = value.name {
+                report.note(unreadable: name)
             }
         }
         return report
@@ -151,6 +162,16 @@ extension ClusterSettings.PasswordOwner {
         switch self {
         case .upstream, .server: Sealer.serverPasswordLabel
         case .user(let name), .formerly(let name): "user:" + name
+        }
+    }
+
+    fileprivate var name: String? {
+        switch self {
+        case .upstream: "upstream"
+        case .user(let user): "user \(user)"
+        case .server(let server): "server \(server)"
+        // It is replaced together with the present one.
+        case .formerly: nil
         }
     }
 }

@@ -1,5 +1,3 @@
-import Common
-
 /// What a member reports about its secret file. It contains no secret. Like `ClusterReport`, it may only get new fields that are optional.
 package struct SecretReport: Codable, Hashable, Sendable {
     /// The most passwords that ``unreadable`` names.
@@ -28,15 +26,7 @@ package struct SecretReport: Codable, Hashable, Sendable {
     /// Whether the leader should encrypt the passwords again.
     package var isOutdated: Bool { lacksClusterSecret || needsOther }
 
-    mutating func note(unreadable owner: ClusterSettings.PasswordOwner) {
-        let name: String
-        switch owner {
-        case .upstream: name = "upstream"
-        case .user(let user): name = "user \(user)"
-        case .server(let server): name = "server \(server)"
-        // It is replaced together with the present one.
-        case .formerly: return
-        }
+    mutating func note(unreadable name: String) {
         if unreadable.count < Self.maxNames { unreadable.append(name) }
     }
 }

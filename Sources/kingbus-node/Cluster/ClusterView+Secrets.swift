@@ -50,6 +50,8 @@ extension ClusterView {
         let commands = [
             ("upstream", "kingbus-ctl upstream set URL --password-file FILE"), ("user ", "kingbus-ctl users passwd NAME"),
             ("server ", "kingbus-ctl servers add NAME URL --password-file FILE"),
+            ("archive credentials", "kingbus-ctl archive set --credentials-file FILE"),
+            ("archive key", "kingbus-ctl archive set --key-file FILE"),
         ].filter { kind, _ in names.contains { $0.hasPrefix(kind) } }.map(\.1)
         var hints: [String] = []
         if Set(holders.map(\.secret.first)).count > 1 {
