@@ -36,7 +36,7 @@ struct KingbusCtl: AsyncParsableCommand {
             VerifyCommand.self, SegmentsCommand.self, PurgeCommand.self, RetentionCommand.self, ConsumersCommand.self, UsersCommand.self,
             ReplicasCommand.self, AttachCommand.self, DoctorCommand.self,
             ServersCommand.self, FailoverCommand.self, PrimaryCommand.self, MaintenanceCommand.self, HistoryCommand.self,
-            BackupCommand.self, RecoverCommand.self,
+            ArchiveCommand.self, BackupCommand.self, RecoverCommand.self,
         ]
     )
 }

@@ -52,6 +52,8 @@ public struct PurgeRequest: RequestParameters {
     public var keepAge: AgeAmount?
     /// Whether to answer what would be purged, and purge nothing.
     public var dryRun: Bool?
+    /// Whether to purge segments that are not archived, too. Releases before 0.5.0 refuse the key.
+    package var force: Bool?
 
     public init(toGTIDSet: String? = nil, keepBytes: ByteAmount? = nil, keepAge: AgeAmount? = nil, dryRun: Bool) {
         self.toGTIDSet = toGTIDSet
@@ -65,6 +67,7 @@ public struct PurgeRequest: RequestParameters {
         case keepBytes = "keep_bytes"
         case keepAge = "keep_age"
         case dryRun = "dry_run"
+        case force
     }
 }
 
@@ -118,7 +121,9 @@ public struct PurgeHold: Codable, Hashable, Sendable {
         public static let consumer = Kind(rawValue: "consumer")
         /// A member of the cluster whose log is not complete yet.
         public static let member = Kind(rawValue: "member")
-        public static let allCases = [reader, consumer, member]
+        /// The archive, which does not have these segments yet.
+        package static let archive: Kind = Kind(rawValue: "archive")
+        public static let allCases = [reader, consumer, member, archive]
     }
 
     public var kind: Kind

@@ -31,6 +31,8 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
     public var refused: [RefusedReader]?
     /// Releases before 0.5.0 do not send it.
     package var maintenance: [MaintenanceStatus]?
+    /// Only if the cluster has an archive.
+    package var archive: ArchiveAnswer?
 
     public init(
         version: String, featureLevel: UInt64?, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
@@ -68,7 +70,7 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
         case executedGTIDSet = "executed_gtid_set"
         case purgedGTIDSet = "purged_gtid_set"
         case goneReplicas = "gone_replicas"
-        case alerts, members, upstream, replicas, refused, maintenance
+        case alerts, members, upstream, replicas, refused, maintenance, archive
     }
 }
 

@@ -10,6 +10,8 @@ struct PurgeCommand: CtlCommand {
             The cluster deletes whole segments, and never the last one. It keeps what connected replicas and named consumers still need, up \
             to a limit, and reports what it kept and for whom. A replica that needs purged transactions gets MySQL's error 1236.
 
+            If the cluster has an archive, only archived segments are purged, and replicas get them from there.
+
             EXAMPLES
               kingbus-ctl purge --keep-bytes 100GiB --dry-run
               kingbus-ctl purge --keep-age 7d --yes
@@ -33,6 +35,9 @@ struct PurgeCommand: CtlCommand {
         transform: AgeAmount.init(typed:))
     var keepAge: AgeAmount?
 
+    @Flag(help: "Also purge segments that are not archived yet. The archive then has a gap.")
+    var force = false
+
     func validate() throws {
         guard [to != nil, keepBytes != nil, keepAge != nil].count(where: \.self) == 1 else {
             throw ValidationError("Give one of --to, --keep-bytes and --keep-age")
@@ -42,6 +47,7 @@ struct PurgeCommand: CtlCommand {
 
     func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
         var request = PurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
+        if force { request.force = true }
         let answer = try await client.post("/v1/purge", request)
         let plan = try answer.decoded(PurgeAnswer.self)
         // At a terminal there is nothing to confirm if nothing would be purged. A script always needs --yes, so that it does not fail only
@@ -52,7 +58,8 @@ struct PurgeCommand: CtlCommand {
         }
         guard
             try confirmation.allows(
-                "Purges \(plan.summary) on all nodes; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))",
+                "Purges \(plan.summary) on all nodes; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
+                    + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : ""),
                 connection.output)
         else { return .success }
         request.dryRun = false
@@ -72,6 +79,10 @@ extension PurgeAnswer {
         lines.append("replicas \(isPlan ? "could no longer get" : "cannot get"): \(Wording.set(purgedGTIDSet))")
         for hold in heldBy { lines.append("held back by \(hold.owner): \(Wording.bytes(hold.bytes))") }
         for hold in exceeded {
+            if hold.kind == .archive {
+                lines.append("the archive \(dryRun ? "would get" : "has") a gap of \(Wording.bytes(hold.bytes))")
+                continue
+            }
             lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") what it needs: it is behind by more than is kept for it")
         }
         return lines.map { $0 + "\n" }.joined()
@@ -83,6 +94,7 @@ extension PurgeHold {
         switch kind {
         case .reader: "a replica connected to \(name)"
         case .member: "the node \(name), which is behind"
+        case .archive: "the archive, which does not have these segments yet"
         default: "the \(kind) \(name.onOneLine)"
         }
     }

@@ -91,14 +91,8 @@ extension RetentionChange {
 extension RetentionAnswer {
     var text: String {
         var table = Table(["size", retainBytes.map { "at most \(Wording.bytes($0))" } ?? "no limit"])
-        table.add(["age", retainAge.map { "at most \(Self.age($0))" } ?? "no limit"])
+        table.add(["age", retainAge.map { "at most \(Wording.age($0))" } ?? "no limit"])
         if let segmentSize { table.add(["files", "a new one after \(Wording.bytes(segmentSize))"]) }
         return table.text
-    }
-
-    private static func age(_ seconds: UInt64) -> String {
-        let units: [(name: String, seconds: UInt64)] = [("d", 86_400), ("h", 3600), ("m", 60)]
-        let unit = units.first { seconds >= $0.seconds && seconds % $0.seconds == 0 }
-        return unit.map { "\(seconds / $0.seconds)\($0.name)" } ?? "\(seconds)s"
     }
 }

@@ -35,6 +35,7 @@ struct StatusText {
         table.add(["executed", Wording.briefSet(status.executedGTIDSet)])
         table.add(["purged", Wording.briefSet(status.purgedGTIDSet)])
         for (name, value) in Self.upstreamRows(status) { table.add([name, value]) }
+        if let archive = status.archive { table.add(["archive", archive.line]) }
         return table.text
     }
 

@@ -5,11 +5,12 @@ import Common
 struct WaitCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "wait",
-        abstract: "Waits until the cluster or its replicas have certain transactions.",
+        abstract: "Waits until the cluster, its replicas or its archive have certain transactions.",
         discussion: """
             --for committed   any node reports that the transactions are committed
             --for applied     the first node that answers has applied them
             --for replicas    they are committed, at least one replica is connected, and all connected replicas have received everything
+            --for archive     the archive has them, so that they outlast all nodes
 
             EXAMPLES
               kingbus-ctl wait --gtid "$(mysql -NBe 'SELECT @@gtid_executed')" --timeout 30s

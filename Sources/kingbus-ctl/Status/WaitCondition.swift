@@ -11,6 +11,8 @@ struct WaitCondition {
         /// The set is executed, there are replicas, and each of them has received all of it. Semi-synchronous replicas have acknowledged
         /// it, and others were sent it.
         case replicas
+        /// The archive has the set without a hole.
+        case archive
     }
 
     var goal: Goal
@@ -30,12 +32,21 @@ struct WaitCondition {
         let executed = try GTIDSet(parsing: status.executedGTIDSet)
         let missing = wanted.subtracting(executed)
         guard missing.isEmpty else { return "\(status.node) lacks \(missing)" }
+        if goal == .archive { return try obstacle(in: status.archive, at: status.node) }
         guard goal == .replicas else { return nil }
         if status.replicas.isEmpty { return "no replica is connected" }
         let index = self.index ?? status.appliedIndex
         self.index = index
         let obstacles = status.replicas.compactMap { obstacle(at: $0, index, status.members) }
         return obstacles.isEmpty ? nil : obstacles.joined(separator: ", ")
+    }
+
+    private func obstacle(in archive: ArchiveAnswer?, at node: String) throws(CodecError) -> String? {
+        guard let archive else { return "\(node) knows no archive" }
+        let reason = archive.reason.map { " (\($0))" } ?? ""
+        guard let text = archive.archivedGTIDSet else { return "\(node) does not know what the archive has\(reason)" }
+        let missing = wanted.subtracting(try GTIDSet(parsing: text))
+        return missing.isEmpty ? nil : "the archive lacks \(missing)\(reason)"
     }
 
     private func obstacle(at replica: ReplicaStatus, _ index: UInt64, _ members: [MemberStatus]) -> String? {

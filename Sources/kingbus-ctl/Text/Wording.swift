@@ -48,6 +48,13 @@ enum Wording {
         value == value.rounded() && abs(value) < 1e15 ? "\(Int64(value)) s" : "\(value) s"
     }
 
+    /// `90s`, `12h`, `7d`: in the largest unit that gives a whole number.
+    static func age(_ seconds: UInt64) -> String {
+        let units: [(name: String, seconds: UInt64)] = [("d", 86_400), ("h", 3600), ("m", 60)]
+        let unit = units.first { seconds >= $0.seconds && seconds % $0.seconds == 0 }
+        return unit.map { "\(seconds / $0.seconds)\($0.name)" } ?? "\(seconds)s"
+    }
+
     /// `12 transactions/s`, `0.4 transactions/s`.
     static func rate(_ value: Double?) -> String {
         guard let value, value.isFinite, value >= 0, value < 1e15 else { return absent }

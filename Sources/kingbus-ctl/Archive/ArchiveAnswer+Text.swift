@@ -1,0 +1,41 @@
+import ClusterAPI
+import Common
+
+/// The archive as text for people.
+extension ArchiveAnswer {
+    /// Whether nothing proves that new transactions reach the archive, or a node is known not to reach it.
+    var needsAttention: Bool { ![.off, .comparing, .writing].contains(state) || nodes.contains { $0.reachesStore == false } }
+
+    /// For `status` and `top`.
+    var line: String {
+        var words = ["\(state)", (url ?? Wording.absent).prefix { $0 != "?" }.description]
+        if let lagSeconds, let pendingBytes { words.append("behind by \(Wording.bytes(pendingBytes)), \(Wording.seconds(lagSeconds))") }
+        return words.joined(separator: ", ").onOneLine
+    }
+
+    var text: String {
+        guard state != .off else { return "off; begin an archive with: kingbus-ctl archive set s3://BUCKET/PREFIX\n" }
+        var table = Table(["state", "\(state)" + (reason.map { ": \(Wording.brief($0))" } ?? "")])
+        table.add(["url", url ?? Wording.absent])
+        table.add(["timeline", timeline ?? Wording.absent])
+        table.add(["size", "\(Wording.count(segments, "segment", "segments")) of \(Wording.bytes(bytes))"])
+        table.add(["oldest", oldestTime ?? Wording.absent])
+        table.add(["archived", archivedGTIDSet.map(Wording.briefSet) ?? "unknown"])
+        table.add(["purged", purgedGTIDSet.map(Wording.briefSet) ?? "unknown"])
+        let lag = [pendingBytes.map(Wording.bytes), lagSeconds.map(Wording.seconds)].compactMap(\.self)
+        table.add(["behind by", lag.isEmpty ? "unknown" : lag.joined(separator: ", ")])
+        table.add(["interval", interval.map(Wording.age) ?? Wording.absent])
+        let limits = [retainBytes.map(Wording.bytes), retainAge.map(Wording.age)].compactMap(\.self)
+        table.add(["keeps", limits.isEmpty ? "everything" : "at most " + limits.joined(separator: " and ")])
+        table.add(["when full", whenFull.map { "\($0)" } ?? Wording.absent])
+        table.add(["encrypted", keys == 0 ? "no" : "yes, the cluster has \(Wording.count(keys, "key", "keys"))"])
+        if url?.hasPrefix("file:") != true {
+            table.add(["credentials", hasCredentials ? "stored in the cluster" : "from each node's environment"])
+        }
+        for node in nodes {
+            let access = node.reachesStore.map { $0 ? "reaches the store" : "does not reach the store" } ?? "unknown"
+            table.add(["node \(node.name)", access + (node.reason.map { ": \(Wording.brief($0))" } ?? "")])
+        }
+        return table.text
+    }
+}

@@ -1,0 +1,89 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+
+extension ArchiveCommand {
+    struct Set: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Begins an archive, or changes its settings.",
+            discussion: """
+                The leader first writes, lists, reads and deletes a test object. It then uploads the whole log, and from then on new \
+                transactions after each interval. The nodes purge only what is archived. Settings that you leave out stay as they are.
+
+                A folder must be the same mount on all nodes. For S3 the URL can have the parameters region, endpoint, style, ca, profile, \
+                auth and storage-class. Without --credentials-file, each node uses the credentials of its own environment.
+
+                Keep your own copy of the key file. Without it, the archive cannot be read after all nodes are lost.
+
+                EXAMPLES
+                  kingbus-ctl archive set 's3://binlogs/shop?region=eu-west-1' --credentials-file aws.credentials --key-file archive.key
+                  kingbus-ctl archive set file:///mnt/archive
+                  kingbus-ctl archive set --retain-age 730d --when-full purge
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
+
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+        var url: String?
+
+        @Option(
+            help: ArgumentHelp("Upload new transactions this often. (default: 5s)", valueName: "time"), transform: AgeAmount.init(typed:))
+        var interval: AgeAmount?
+
+        @Option(
+            help: ArgumentHelp("Delete the oldest segments while the archive is larger than this, as 2TiB; or none.", valueName: "bytes"),
+            transform: { try Limit(typed: $0, amount: ByteAmount.init(typed:)) })
+        var retainBytes: Limit<ByteAmount>?
+
+        @Option(
+            help: ArgumentHelp("Delete from the archive what arrived longer ago than this, as 730d; or none.", valueName: "time"),
+            transform: { try Limit(typed: $0, amount: AgeAmount.init(typed:)) })
+        var retainAge: Limit<AgeAmount>?
+
+        enum WhenFull: String, CaseIterable, ExpressibleByArgument { case wait, purge }
+
+        @Option(
+            help: ArgumentHelp(
+                "If the store fails until a node's disk is nearly full: keep everything, or purge and accept a gap. (default: wait)",
+                valueName: "action"))
+        var whenFull: WhenFull?
+
+        @Flag(help: "Begin again from the nodes' log, although the URL does not have the cluster's archive.")
+        var new = false
+
+        @Flag(help: "Allow an endpoint on another machine without TLS.")
+        var insecure = false
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            if let warning = retainBytes?.amount?.warning(asLimit: "--retain-bytes") { warn(warning) }
+            var change = ArchiveChange(url: url)
+            change.interval = interval
+            change.retainBytes = retainBytes
+            change.retainAge = retainAge
+            change.whenFull = whenFull.map { ArchiveAnswer.WhenFull(rawValue: $0.rawValue) }
+            change.new = new ? true : nil
+            change.insecure = insecure ? true : nil
+            guard try await isAllowed(client) else { return .success }
+            return try printArchive(try await client.put("/v1/archive", change))
+        }
+
+        /// Asks first if the new limits delete something at once.
+        private func isAllowed(_ client: AdminClient) async throws(ClusterError) -> Bool {
+            let bytes = retainBytes?.amount.map { ArchivePurgeRequest(keepBytes: $0, dryRun: true) }
+            let age = retainAge?.amount.map { ArchivePurgeRequest(keepAge: $0, dryRun: true) }
+            let requests = [bytes, age].compactMap(\.self)
+            var most: PurgeAnswer?
+            if !requests.isEmpty, !new, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 1 {
+                for request in requests {
+                    let plan = try await client.post("/v1/archive/purge", request).decoded(PurgeAnswer.self)
+                    if plan.segments > most?.segments ?? 0 { most = plan }
+                }
+            }
+            guard most != nil || confirmation.dryRun else { return true }
+            let change = most.map { "Deletes \($0.summary) from the archive now, and more as it grows" }
+            return try confirmation.allows(change ?? "Changes the archive's settings; nothing exceeds its limits now", connection.output)
+        }
+    }
+}

@@ -1,0 +1,151 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+
+struct ArchiveCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "archive",
+        abstract: "Shows or changes the archive: a copy of the log in S3 or in a folder.",
+        subcommands: [
+            Status.self, Set.self, Off.self, Resume.self, Purge.self,
+        ]
+    )
+
+    struct Status: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows what the archive has, how far it is behind, and which nodes reach the store.",
+            discussion: """
+                EXIT CODES
+                  0 the archive is written or is off, 2 it needs attention
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let answer = try await client.get("/v1/archive")
+            let archive = try answer.decoded(ArchiveAnswer.self)
+            try print(answer) { archive.text }
+            return archive.needsAttention ? .degraded : .success
+        }
+    }
+
+    struct Off: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stops writing and reading the archive. No object is deleted.",
+            discussion: """
+                The cluster forgets the archive's address, credentials and keys. Replicas can then get only what the nodes have, and the \
+                nodes purge their logs by the retention settings alone. The tools can still read the objects.
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let archive = try await client.get("/v1/archive").decoded(ArchiveAnswer.self)
+            let change =
+                "Stops using \(archive.url ?? "the archive"); replicas can then no longer get what only the archive has"
+                + (archive.keys > 0 ? ", and the cluster forgets the keys that decrypt it" : "")
+            guard try confirmation.allows(change, connection.output) else { return .success }
+            return try printArchive(try await client.delete("/v1/archive"))
+        }
+    }
+
+    struct Resume: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lets a cluster whose archive is paused write to it again, in a new timeline.",
+            discussion: """
+                A cluster pauses if it was recovered, or if it finds objects of another cluster. Run this command only for the cluster \
+                that continues the history, never for a copy that you made for a test. The command first watches for three intervals \
+                whether another cluster writes to the archive.
+
+                EXAMPLES
+                  kingbus-ctl archive resume
+                  kingbus-ctl archive resume --force
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Flag(help: "Resume even if another cluster writes to the archive. If the archive is gone, begin again from the nodes' log.")
+        var force = false
+
+        /// The code with which the leader answers while it watches the store.
+        private static let watching = "archive_watching"
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            var isAnnounced = false
+            while true {
+                do throws(ClusterError) {
+                    return try printArchive(try await client.post("/v1/archive/resume", ArchiveResumption(force: force)))
+                } catch {
+                    guard error.reason == Self.watching, !Task.isCancelled else { throw error }
+                    if !isAnnounced { warn(error.message) }
+                    isAnnounced = true
+                    try? await Task.sleep(for: .seconds(1))
+                }
+            }
+        }
+    }
+
+    struct Purge: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Deletes the oldest part of the archive.",
+            discussion: """
+                The cluster deletes whole segments, and never the last one. It keeps what named consumers still need, up to their limits.
+
+                EXAMPLES
+                  kingbus-ctl archive purge --keep-age 365d --dry-run
+                  kingbus-ctl archive purge --keep-bytes 2TiB --yes
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
+
+        @Option(help: ArgumentHelp("Delete segments whose transactions are all in this set.", valueName: "gtid-set"))
+        var to: String?
+
+        @Option(
+            help: ArgumentHelp("Delete segments while the archive is larger than this, as 2TiB.", valueName: "bytes"),
+            transform: ByteAmount.init(typed:))
+        var keepBytes: ByteAmount?
+
+        @Option(
+            help: ArgumentHelp("Delete segments whose last event arrived longer ago than this, as 365d.", valueName: "time"),
+            transform: AgeAmount.init(typed:))
+        var keepAge: AgeAmount?
+
+        func validate() throws {
+            guard [to != nil, keepBytes != nil, keepAge != nil].count(where: \.self) == 1 else {
+                throw ValidationError("Give one of --to, --keep-bytes and --keep-age")
+            }
+            if let to { _ = try GTIDSet(typed: to) }
+        }
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            var request = ArchivePurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
+            let answer = try await client.post("/v1/archive/purge", request)
+            let plan = try answer.decoded(PurgeAnswer.self)
+            if confirmation.dryRun || (plan.segments == 0 && Terminal.canAsk) {
+                try print(answer) { plan.text }
+                return .success
+            }
+            let change = "Deletes \(plan.summary) from the archive, which then lacks \(Wording.set(plan.purgedGTIDSet))"
+            guard try confirmation.allows(change, connection.output) else { return .success }
+            request.dryRun = false
+            let done = try await client.post("/v1/archive/purge", request)
+            try print(done) { () throws(ClusterError) in try done.decoded(PurgeAnswer.self).text }
+            return .success
+        }
+    }
+}
+
+extension CtlCommand {
+    /// Prints the answer to a change of the archive.
+    func printArchive(_ answer: AdminClient.Answer) throws(ClusterError) -> CtlOutcome {
+        try print(answer) { () throws(ClusterError) in try answer.decoded(ArchiveAnswer.self).text }
+        return .success
+    }
+}
