@@ -47,6 +47,7 @@ let package = Package(
         .target(name: "KingbusBinlog", dependencies: ["Common"], swiftSettings: settings),
         .target(name: "Raft", swiftSettings: settings),
         .target(name: "Log", dependencies: ["Common"], swiftSettings: settings),
+        .target(name: "ObjectStore", dependencies: ["Common"], swiftSettings: settings),
         .target(
             name: "MySQLClient",
             dependencies: [

@@ -1,0 +1,237 @@
+import Common
+
+/// Where a store is: `file:///mnt/archive`, or `s3://bucket/prefix?region=…&endpoint=…`.
+///
+///     let url = try StoreURL(parsing: "s3://logs/shop?endpoint=https://minio.example.com:9000")
+///
+/// It never contains a secret. Its description is its shortest text, and parses to the same value.
+package struct StoreURL: Hashable, Sendable, CustomStringConvertible {
+    package enum Place: Hashable, Sendable {
+        /// An absolute path, without a slash at its end.
+        case folder(String)
+        case s3(S3Location)
+    }
+
+    /// The longest URL. A cluster stores it in every file of its log.
+    package static let maxBytes: Int = 2 << 10
+    /// The longest prefix. S3 allows 1024 bytes for the prefix and a name together.
+    static let maxPrefixBytes = 512
+
+    package var place: Place
+    /// The parameter `timeline`: which history of the archive to read.
+    package var timeline: String?
+
+    /// Whether the text begins like the URL of a store.
+    package static func isURL(_ text: String) -> Bool { text.hasPrefix("s3://") || text.hasPrefix("file://") }
+
+    /// - Throws: `invalidSetting`. The message names the part that is wrong, and repeats no text that may be a secret.
+    package init(parsing text: String) throws(StoreError) {
+        guard Self.isURL(text) else { throw Self.refusal("begins with s3:// or file://, as in s3://bucket/prefix or file:///mnt/archive") }
+        guard text.utf8.count <= Self.maxBytes else { throw Self.refusal("has at most \(Self.maxBytes) bytes") }
+        let halves = text.utf8.split(separator: UInt8(ascii: "?"), maxSplits: 1, omittingEmptySubsequences: false).map(Substring.init)
+        var parameters: [Substring: String] = [:]
+        for item in halves.dropFirst().flatMap({ $0.split(separator: "&") }) {
+            let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 2, !parts[1].isEmpty else { throw Self.refusal("has a parameter without a value") }
+            guard parameters.updateValue(try Self.decoded(parts[1]), forKey: parts[0]) == nil else {
+                throw Self.refusal("has a parameter twice")
+            }
+        }
+        timeline = parameters.removeValue(forKey: "timeline")
+        guard timeline?.utf8.allSatisfy(ObjectNames.isPlain) != false else {
+            throw Self.refusal("has a wrong timeline; a timeline reads like 20261225T213000Z-3fa9c1d2")
+        }
+        if text.hasPrefix("s3://") {
+            place = .s3(try S3Location(path: halves[0].dropFirst("s3://".count), parameters: parameters))
+        } else {
+            let path = try Self.decoded(halves[0].dropFirst("file://".count))
+            guard path.utf8.first == UInt8(ascii: "/") else {
+                throw Self.refusal("needs three slashes and an absolute path for a folder, as in file:///mnt/archive")
+            }
+            guard parameters.isEmpty else { throw Self.refusal("has only the parameter timeline if it names a folder") }
+            let parts = path.utf8.split(separator: UInt8(ascii: "/"))
+            guard !parts.isEmpty else { throw Self.refusal("needs a folder, as in file:///mnt/archive") }
+            place = .folder(parts.map { "/" + String(decoding: $0, as: UTF8.self) }.joined())
+        }
+        guard description.utf8.count <= Self.maxBytes else { throw Self.refusal("has at most \(Self.maxBytes) bytes") }
+    }
+
+    /// Whether its endpoint uses plain `http` and is on another machine.
+    package var isInsecure: Bool {
+        guard case .s3(let location) = place else { return false }
+        return location.endpoint?.isInsecure == true
+    }
+
+    package var description: String {
+        var parameters: [(name: String, value: String?)] = []
+        if case .s3(let location) = place { parameters = location.parameters }
+        let query = (parameters + [("timeline", timeline)]).compactMap { name, value in
+            value.map { "\(name)=\(percentEncoded($0, keeping: "/:[]"))" }
+        }
+        return location(of: "") + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
+    }
+
+    /// The URL of an object without parameters, for messages. The empty name gives the store itself.
+    package func location(of name: String) -> String {
+        let root =
+            switch place {
+            case .folder(let path): "file://" + percentEncoded(path, keeping: "/")
+            case .s3(let location): "s3://" + location.bucket + (location.prefix.isEmpty ? "" : "/" + location.prefix)
+            }
+        return name.isEmpty ? root : root + "/" + name
+    }
+
+    static func refusal(_ reason: String) -> StoreError { StoreError(.invalidSetting, "the URL of an archive " + reason) }
+
+    private static func decoded(_ text: Substring) throws(StoreError) -> String {
+        guard let decoded = percentDecoded(text), !decoded.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else {
+            throw refusal("has a control character, or a % that is not the code of a character (write % itself as %25)")
+        }
+        return decoded
+    }
+}
+
+/// A prefix in a bucket, and how to reach it.
+package struct S3Location: Hashable, Sendable {
+    package enum Style: String, Hashable, Sendable {
+        /// `https://endpoint/bucket/name`
+        case path
+        /// `https://bucket.endpoint/name`
+        case host
+    }
+
+    package var bucket: String
+    /// Without slashes at its ends; it may be empty.
+    package var prefix: String
+    package var region: String?
+    package var endpoint: Endpoint?
+    package var style: Style?
+    /// Path of a file with certificate authorities in PEM, which replace those of the system.
+    package var caFile: String?
+    /// The section of a file with credentials.
+    package var profile: String?
+    /// `auth=instance`: the credentials are those of the EC2 instance's role.
+    package var usesInstanceRole: Bool
+    package var storageClass: String?
+
+    /// - Parameter path: `bucket/prefix`
+    fileprivate init(path: Substring, parameters: [Substring: String]) throws(StoreError) {
+        guard !path.contains("@") else { throw StoreURL.refusal("contains no credentials; give them with --credentials-file") }
+        let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        bucket = String(parts[0])
+        guard ObjectNames.isValid(bucket), bucket.utf8.count <= 255 else {
+            throw StoreURL.refusal(
+                "needs a bucket's name after s3://, as in s3://bucket/prefix; a server is given as ?endpoint=https://host:port")
+        }
+        prefix = parts.count == 1 ? "" : String(parts[1].hasSuffix("/") ? parts[1].dropLast() : parts[1])
+        guard prefix.isEmpty || ObjectNames.isValid(prefix), prefix.utf8.count <= StoreURL.maxPrefixBytes else {
+            throw StoreURL.refusal(
+                "has a prefix of at most \(StoreURL.maxPrefixBytes) characters A-Z a-z 0-9 . _ - and /, "
+                    + "in which no folder is empty or begins with a dot")
+        }
+        usesInstanceRole = false
+        for (name, value) in parameters.sorted(by: { $0.key < $1.key }) { try set(name, to: value) }
+        guard !usesInstanceRole || profile == nil else { throw StoreURL.refusal("has either auth=instance or profile") }
+        guard caFile == nil || endpoint?.usesTLS != false else { throw StoreURL.refusal("has ca only with an endpoint that uses https") }
+    }
+
+    private mutating func set(_ name: Substring, to value: String) throws(StoreError) {
+        switch name {
+        case "region":
+            guard Self.isRegion(value) else { throw StoreURL.refusal("has a wrong region; a region reads like eu-central-1") }
+            region = value
+        case "endpoint":
+            endpoint = Endpoint(parsing: value)
+            guard endpoint?.path == "" else { throw StoreURL.refusal("has a wrong endpoint; it reads https://host or https://host:port") }
+        case "style":
+            style = Style(rawValue: value)
+            guard style != nil else { throw StoreURL.refusal("has style=path or style=host") }
+        case "ca": caFile = value
+        case "profile": profile = value
+        case "auth":
+            guard value == "instance" else { throw StoreURL.refusal("has only auth=instance, for the role of an EC2 instance") }
+            usesInstanceRole = true
+        case "storage-class":
+            guard value.utf8.allSatisfy(ObjectNames.isPlain) else {
+                throw StoreURL.refusal("has a wrong storage-class; a class reads like STANDARD_IA")
+            }
+            storageClass = value.uppercased()
+            guard storageClass != "GLACIER", storageClass != "DEEP_ARCHIVE" else {
+                throw StoreURL.refusal("cannot have the storage-class GLACIER or DEEP_ARCHIVE, because such objects cannot be read at once")
+            }
+        default: throw StoreURL.refusal("has only the parameters region, endpoint, style, ca, profile, auth, storage-class and timeline")
+        }
+    }
+
+    /// Whether the text can be a region. It becomes a part of a host's name.
+    static func isRegion(_ text: String) -> Bool {
+        (1...63).contains(text.utf8.count) && text.utf8.allSatisfy { ObjectNames.isPlain($0) && $0 != UInt8(ascii: ".") }
+    }
+
+    fileprivate var parameters: [(name: String, value: String?)] {
+        [
+            ("region", region), ("endpoint", endpoint?.description), ("style", style?.rawValue), ("ca", caFile), ("profile", profile),
+            ("auth", usesInstanceRole ? "instance" : nil), ("storage-class", storageClass),
+        ]
+    }
+}
+
+/// The address of an HTTP server: `http[s]://host[:port][/path]`.
+package struct Endpoint: Hashable, Sendable, CustomStringConvertible {
+    var usesTLS: Bool
+    var address: HostPort
+    /// Empty, or a slash and more.
+    var path: String
+
+    init?(parsing text: String) {
+        usesTLS = text.hasPrefix("https://")
+        guard usesTLS || text.hasPrefix("http://"), text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else { return nil }
+        let rest = text.dropFirst(usesTLS ? "https://".count : "http://".count)
+        let authority = rest.prefix { $0 != "/" }
+        guard let address = HostPort(parsing: authority.lowercased(), defaultPort: usesTLS ? 443 : 80), address.port != 0,
+            address.host.utf8.allSatisfy({ ObjectNames.isPlain($0) || $0 == UInt8(ascii: ":") })
+        else { return nil }
+        self.address = address
+        path = rest[authority.endIndex...] == "/" ? "" : String(rest[authority.endIndex...])
+    }
+
+    var isInsecure: Bool { !usesTLS && !address.isLoopback }
+
+    /// The value of the header `Host`, which leaves out the default port.
+    var authority: String {
+        let full = address.description
+        return address.port == (usesTLS ? 443 : 80) ? String(full.dropLast(":\(address.port)".count)) : full
+    }
+
+    /// Without the path.
+    package var description: String { (usesTLS ? "https://" : "http://") + authority }
+}
+
+/// Writes all bytes as `%XX`, except letters, digits, `-._~` and those of `kept`.
+func percentEncoded(_ text: String, keeping kept: String = "") -> String {
+    var encoded = ""
+    for byte in text.utf8 {
+        if ObjectNames.isPlain(byte) || byte == UInt8(ascii: "~") || kept.utf8.contains(byte) {
+            encoded.unicodeScalars.append(Unicode.Scalar(byte))
+        } else {
+            encoded += (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }
+    }
+    return encoded
+}
+
+/// Nil if a `%` is not followed by two hexadecimal digits, or the result is not UTF-8.
+func percentDecoded(_ text: Substring) -> String? {
+    var bytes: [UInt8] = []
+    var input = text.utf8.makeIterator()
+    func digit() -> UInt8? { input.next().flatMap { Character(Unicode.Scalar($0)).hexDigitValue }.map(UInt8.init) }
+    while let byte = input.next() {
+        if byte == UInt8(ascii: "%") {
+            guard let high = digit(), let low = digit() else { return nil }
+            bytes.append(high << 4 | low)
+        } else {
+            bytes.append(byte)
+        }
+    }
+    return String(validating: bytes, as: UTF8.self)
+}
