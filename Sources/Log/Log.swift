@@ -52,6 +52,11 @@ public final class Log: Sendable {
         let place = DataDirectory(path: directory)
         try fileSystem.createDirectory(place.path)
         let lock = try fileSystem.lock(place.lock)
+        try place.checkIsNotRestoring(fileSystem)
+        return try open(place, lock: lock, fileSystem, options)
+    }
+
+    static func open(_ place: DataDirectory, lock: any File, _ fileSystem: any FileSystem, _ options: LogOptions) throws(LogError) -> Log {
         let identity = try place.prepare(options, fileSystem)
         var hardState = try HardStateFile(opening: place.hardState, fileSystem)
         let recovery = try Recovery(directory: place, fileSystem: fileSystem, hardState: hardState.current)

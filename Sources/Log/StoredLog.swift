@@ -23,6 +23,7 @@ public struct StoredLog: Sendable {
         let directory = DataDirectory(path: directory)
         self.directory = directory
         self.fileSystem = fileSystem
+        try directory.checkIsNotRestoring(fileSystem)
         guard try fileSystem.exists(directory.segments) else {
             throw Self.misfit(directory.path, holding: (try? fileSystem.list(directory.path)) ?? [])
         }

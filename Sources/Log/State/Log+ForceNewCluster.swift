@@ -18,16 +18,23 @@ extension Log {
     /// - Parameter incarnation: random, not 0.
     /// - Throws: ``LogError`` if the log is empty or cannot be written.
     public func forceNewCluster(incarnation: UInt64 = .random(in: 1 ... .max)) throws(LogError) {
-        let identity = recovered.identity
         guard let state = recovered.state else { throw LogError(.io, file: directory, "the node has no log yet") }
-        let known = state.membership.members.first { $0.name == identity.name }
+        _ = try leave(state.membership.members, after: state, incarnation: incarnation)
+    }
+
+    /// Appends and commits the entry that makes this node the only member.
+    ///
+    /// - Parameter members: they end when they reach this node. If one has this node's name, the node keeps its addresses.
+    func leave(_ members: [Member], after state: LogState, incarnation: UInt64) throws(LogError) -> LogEntry {
+        let identity = recovered.identity
+        let known = members.first { $0.name == identity.name }
         var member = Member(
             name: identity.name, incarnation: identity.incarnation, role: .voter, peerAddress: known?.peerAddress ?? "",
             mysqlAddress: known?.mysqlAddress ?? "", adminAddress: known?.adminAddress ?? "")
         let place = DataDirectory(path: directory)
         var former = FormerMembers(
             incarnation: incarnation, members: try FormerMembers(opening: place.formerMembers, fileSystem)?.members ?? [])
-        for left in state.membership.members + [member] where !former.members.contains(where: { $0.isSame(as: left) }) {
+        for left in members + [member] where !former.members.contains(where: { $0.isSame(as: left) }) {
             former.members.append(left)
         }
         try former.write(to: place.formerMembers, in: directory, fileSystem)
@@ -43,5 +50,6 @@ extension Log {
         // The only member has it, so it is committed.
         noteCommit(entry.header.index)
         _ = try step()
+        return entry
     }
 }
