@@ -12,22 +12,6 @@ import Testing
 
     init() throws { fixture = try LogFixture() }
 
-    /// A transaction as MySQL writes it in compressed form, but with the algorithm that changes nothing.
-    private func transaction(_ number: UInt64, rowBytes: [Int], in file: inout SourceFile) -> [SourceEvent] {
-        var inner = SourceFile("")
-        inner.checksum = .none
-        let payload = inner.transaction(number, rowBytes: rowBytes).dropFirst().flatMap(\.bytes)
-        var body: [UInt8] = []
-        for (field, value) in [(2 as UInt64, 255 as UInt64), (1, UInt64(payload.count))] {
-            var encoded: [UInt8] = []
-            encoded.append(lengthEncoded: value)
-            body.append(lengthEncoded: field)
-            body.append(lengthEncoded: encoded)
-        }
-        body.append(0)
-        return [file.gtid(number), file.event(.transactionPayload, body + payload)]
-    }
-
     /// - Parameter heartbeats: how often the stream is asked for a heartbeat at the end.
     private func events(expanding: Bool, held: String = "", heartbeats: Int = 0) throws -> [[UInt8]] {
         let request = ReplicaRequest(
@@ -58,7 +42,7 @@ import Testing
         let sizes = [[10, 20], [17 << 20, 1], [300_000, 5], [7]]
         var ends: [UInt32] = []
         for (number, rowBytes) in zip((1 as UInt64)..., sizes) {
-            try fixture.append(transaction(number, rowBytes: rowBytes, in: &file))
+            try fixture.append(file.compressedTransaction(number, rowBytes: rowBytes))
             ends.append(UInt32(file.position))
         }
         try fixture.append(file.transaction(5))
@@ -88,7 +72,7 @@ import Testing
     @Test func `nothing is expanded for a reader that has the transaction or did not ask for it`() throws {
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
-        try fixture.append(transaction(1, rowBytes: [300_000], in: &file) + transaction(2, rowBytes: [10], in: &file))
+        try fixture.append(file.compressedTransaction(1, rowBytes: [300_000]) + file.compressedTransaction(2, rowBytes: [10]))
         #expect(try events(expanding: false).map { $0[4] } == [4, 15, 33, 40, 33, 40])
         #expect(try events(expanding: true, held: "1").map { $0[4] } == [4, 15, 41, 33, 2, 30, 16])
         #expect(try events(expanding: true, held: "1-2").map { $0[4] } == [4, 15, 41])
@@ -98,7 +82,7 @@ import Testing
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
         // Without compression, only the checksums make the events longer than their payload event. So it takes many.
-        for number: UInt64 in 1...3 { try fixture.append(transaction(number, rowBytes: Array(repeating: 1, count: 20), in: &file)) }
+        for number: UInt64 in 1...3 { try fixture.append(file.compressedTransaction(number, rowBytes: Array(repeating: 1, count: 20))) }
         func types(_ events: [[UInt8]]) -> [UInt8] { events.map { $0[4] }.filter { [4, 33, 41].contains($0) } }
 
         let sent = try events(expanding: true, heartbeats: 2)
@@ -116,7 +100,7 @@ import Testing
     @Test func `a heartbeat over a skipped transaction does not lead backwards`() throws {
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
-        try fixture.append(transaction(1, rowBytes: Array(repeating: 1, count: 200), in: &file) + file.transaction(2) + file.transaction(3))
+        try fixture.append(file.compressedTransaction(1, rowBytes: Array(repeating: 1, count: 200)) + file.transaction(2) + file.transaction(3))
         #expect(try events(expanding: true, held: "2").map { $0[4] }.suffix(8) == [16, 4, 15, 41, 33, 2, 30, 16])
     }
 

@@ -118,6 +118,11 @@ final class LogFixture {
 
     func roll() throws { try write(try factory.segment(factory.state, term: 1, commitIndex: factory.state.index)) }
 
+    func purgeAllButLastSegment() {
+        log.catalog.purge(below: state.segment.firstIndex)
+        committed.update { $0.purged = log.catalog.purgedSet($0.state) }
+    }
+
     /// Accepts that the log will never hold some transactions.
     func skip(_ gtids: GTIDSet) throws {
         var next = factory.state

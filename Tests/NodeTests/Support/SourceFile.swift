@@ -67,6 +67,22 @@ struct SourceFile {
         return events
     }
 
+    /// A transaction as MySQL writes it in compressed form, but with the algorithm that changes nothing.
+    mutating func compressedTransaction(_ number: UInt64, rowBytes: [Int]) -> [SourceEvent] {
+        var inner = SourceFile("")
+        inner.checksum = .none
+        let payload = inner.transaction(number, rowBytes: rowBytes).dropFirst().flatMap(\.bytes)
+        var body: [UInt8] = []
+        for (field, value) in [(2 as UInt64, 255 as UInt64), (1, UInt64(payload.count))] {
+            var encoded: [UInt8] = []
+            encoded.append(lengthEncoded: value)
+            body.append(lengthEncoded: field)
+            body.append(lengthEncoded: encoded)
+        }
+        body.append(0)
+        return [gtid(number), event(.transactionPayload, body + payload)]
+    }
+
     static func gtid(_ number: UInt64) -> GTID { GTID(source: source, tag: .none, number: number)! }
 
     static func set(_ ranges: String) -> GTIDSet {
