@@ -14,7 +14,7 @@ package struct TransactionHead {
     package init(_ header: EventHeader, gtid: GTID? = nil, mariaDBGTID: MariaDBGTID? = nil, commitTime: UInt64? = nil) {
         self.gtid = gtid
         self.mariaDBGTID = mariaDBGTID
-        self.commitTime = commitTime ?? UInt64(header.timestamp) * 1_000_000
+        self.commitTime = header.commitTime(recorded: commitTime)
         self.header = header
     }
 

@@ -91,6 +91,8 @@ public final class Log: Sendable {
     /// The directory for events that are too large for memory.
     public var spoolDirectory: String { DataDirectory(path: directory).spool }
 
+    package var timeIndexFiles: TimeIndexFiles { TimeIndexFiles(DataDirectory(path: directory), fileSystem) }
+
     // MARK: - Writing
 
     /// Starts the append thread.

@@ -15,6 +15,7 @@ public struct StoredLog: Sendable {
     public let hardState: StoredHardState?
     /// The data directory.
     public var path: String { directory.path }
+    package var timeIndexFiles: TimeIndexFiles { TimeIndexFiles(directory, fileSystem) }
     private let directory: DataDirectory
     private let fileSystem: any FileSystem
 

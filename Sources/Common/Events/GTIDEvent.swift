@@ -146,3 +146,11 @@ public struct GTIDEvent: Hashable, Sendable {
         return gtid
     }
 }
+
+extension EventHeader {
+    /// The commit time of the transaction that this event begins, in microseconds since 1970. All programs select transactions by it.
+    ///
+    /// - Parameter recorded: ``GTIDEvent/commitTime``. If it is nil, as before MySQL 8.0, the seconds in this header count.
+    @inlinable
+    package func commitTime(recorded: UInt64?) -> UInt64 { recorded ?? UInt64(timestamp) * 1_000_000 }
+}

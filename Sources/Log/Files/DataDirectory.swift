@@ -6,15 +6,19 @@ struct DataDirectory: Hashable, Sendable {
     var identity: String { "\(path)/identity" }
     var hardState: String { "\(path)/hardstate" }
     var segments: String { "\(path)/segments" }
+    var timeIndexes: String { "\(path)/index" }
     var spool: String { "\(path)/spool" }
 
     static let segmentSuffix = ".binlog"
     private static let indexDigits = 20
 
     /// The file that begins with segment entry `index`.
-    func segment(_ index: UInt64) -> String {
+    func segment(_ index: UInt64) -> String { "\(segments)/\(Self.digits(index))\(Self.segmentSuffix)" }
+
+    /// An index as it is written in the name of a file.
+    static func digits(_ index: UInt64) -> String {
         let digits = String(index)
-        return "\(segments)/\(String(repeating: "0", count: Self.indexDigits - digits.count))\(digits)\(Self.segmentSuffix)"
+        return String(repeating: "0", count: indexDigits - digits.count) + digits
     }
 
     /// The index in a segment file's name; nil for any other name.

@@ -36,7 +36,7 @@ extension Printer {
 
     private mutating func printHead(_ kind: ChangeKind, _ table: TablePrinting, _ header: EventHeader, _ place: Place) {
         scratch.removeAll()
-        scratch.append(microsecondTime: transaction.commitTime ?? UInt64(header.timestamp) * 1_000_000)
+        scratch.append(microsecondTime: header.commitTime(recorded: transaction.commitTime))
         scratch.append(text: "  \(kind.rawValue) ")
         scratch.append(contentsOf: table.textName)
         scratch.append("  ")

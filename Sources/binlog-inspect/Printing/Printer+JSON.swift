@@ -216,7 +216,7 @@ extension Printer {
             scratch.append("\"")
         }
         scratch.append(",\"timestamp\":\"")
-        scratch.append(microsecondTime: transaction.commitTime ?? UInt64(header.timestamp) * 1_000_000)
+        scratch.append(microsecondTime: header.commitTime(recorded: transaction.commitTime))
         scratch.append("\",\"server_id\":")
         scratch.append(decimal: header.serverID)
         scratch.append(",\"file\":")

@@ -232,7 +232,7 @@ struct Printer: ~Copyable {
         default: if options.format == .sql { try takeForSQL(header, event, place, checksum) }
         }
         if transaction.offset == nil { transaction.offset = place?.offset }
-        if transaction.time == nil { transaction.time = transaction.commitTime ?? UInt64(header.timestamp) * 1_000_000 }
+        if transaction.time == nil { transaction.time = header.commitTime(recorded: transaction.commitTime) }
         if let place, options.format == .text { try printEvent(header, event, place, checksum) }
         if let place, header.type == .incident || header.type == .partialRowData { try takeLoss(header, event, place, checksum) }
         if RowsEvent.action(of: header.type) != nil {

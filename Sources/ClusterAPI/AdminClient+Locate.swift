@@ -1,0 +1,31 @@
+import Common
+
+extension AdminClient {
+    /// The error code with which a node answers if its search needs more time. The search goes on when it is asked again.
+    package static let searchingReason: String = "still_searching"
+    /// A node accepts no request with a much longer path.
+    private static let maxSetCharacters = 8000
+
+    /// Finds a cut through the log. This waits while the node indexes old segments.
+    ///
+    /// - Parameter after: the search for a time begins in the segment in which a dump for this set would begin; nil for the whole log.
+    /// - Throws: ``ClusterError``; for a GTID with the reason `gtid_purged` or `gtid_unknown`.
+    package func locate(_ target: LocateTarget, after: GTIDSet? = nil) async throws(ClusterError) -> Answer {
+        var query: [String] = []
+        switch target {
+        case .time(let microseconds): query.append("microseconds=\(microseconds)")
+        case .gtid(let gtid): query.append("gtid=\(Self.encoded(pathPart: gtid.description))")
+        case .end: break
+        }
+        if let after, case .time = target {
+            let text = Self.encoded(pathPart: after.description)
+            // Without the set, the search only begins earlier.
+            if text.utf8.count <= Self.maxSetCharacters { query.append("after=\(text)") }
+        }
+        while true {
+            do { return try await get("/v1/locate" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))) } catch {
+                guard error.reason == Self.searchingReason, !Task.isCancelled else { throw error }
+            }
+        }
+    }
+}
