@@ -72,6 +72,9 @@ struct BackupCommand: AsyncParsableCommand {
             var table = Table(["copied", Wording.bytes(result.copiedBytes)])
             table.add(["last entry", "\(result.recovered.lastIndex)"])
             table.add(["transactions", Wording.set(gtids)])
+            if let url = result.recovered.state?.settings.archive?.url {
+                table.add(["archive", "\(url) is not copied; a cluster that begins with this copy has it paused"])
+            }
             Terminal.write(Array(table.text.utf8))
         }
     }

@@ -111,13 +111,18 @@ struct RemainingNode {
             + "to its clients."
         if isRunning { text += " Stop kingbus-node here first: it still runs." }
         if state.openRun != nil { text += " The incomplete transaction is aborted, and read again from its beginning." }
+        if let url = state.settings.archive?.url { text += " The new cluster reads the archive \(url), but does not write to it yet." }
         return text
     }
+
+    private static let archiveAdvice =
+        "The archive is paused. If this cluster replaces the former one, run kingbus-ctl archive resume. If it is a copy, run kingbus-ctl "
+        + "archive off."
 
     var nextSteps: String {
         Self.wrapped(
             "\(name) is the only member of a new cluster. Start kingbus-node with this data directory, and add nodes with empty ones. Never "
-                + "start the former members with their old data.")
+                + "start the former members with their old data." + (state.settings.archive == nil ? "" : " " + Self.archiveAdvice))
     }
 
     private static func wrapped(_ text: String) -> String {

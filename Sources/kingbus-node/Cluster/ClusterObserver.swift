@@ -69,6 +69,7 @@ struct ClusterObserver: Sendable {
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.takesOrigin = true
         report.secret = secret
+        report.diskMinimumBytes = diskGuard.space.minimumBytes
         report.refused = mysql.refusals.all().map { RefusedReader($0, by: identity.name) }
         return report
     }
@@ -190,7 +191,8 @@ struct ClusterObserver: Sendable {
 
     /// Alerts for consumers that need a purged part of the log.
     private func consumerAlerts(_ state: LogState) -> [AlertAnswer] {
-        guard let first = log.catalog.segments().first?.firstIndex else { return [] }
+        guard let local = log.catalog.segments().first?.firstIndex else { return [] }
+        let first = state.settings.firstReadable(withLogFrom: local)
         return state.settings.consumers.filter { $0.neededIndex < first }.map { consumer in
             AlertAnswer(
                 code: .consumerPurged,

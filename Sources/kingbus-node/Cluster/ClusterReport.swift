@@ -52,6 +52,10 @@ struct ClusterReport: Codable, Hashable, Sendable {
     var takesOrigin: Bool?
     /// Releases that cannot change the secret do not report it.
     var secret: SecretReport?
+    /// The free space that `--min-free` requires. Releases before 0.5.0 do not report it.
+    var diskMinimumBytes: UInt64?
+    /// Nil if the node knows no archive.
+    var archive: ArchiveReport?
 
     /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
     func cannotAsk(_ server: String) -> Bool {
@@ -64,8 +68,8 @@ struct ClusterReport: Codable, Hashable, Sendable {
         FeatureLevel(rawValue: min(featureLevel ?? 1, FeatureLevel.supported.rawValue)) ?? .one
     }
 
-    /// The report as JSON. If it is longer than ``maxBytes``, it is sent without refused readers, then with fewer replicas, and then without
-    /// GTID sets and alerts.
+    /// The report as JSON. If it is longer than ``maxBytes``, it is sent without refused readers, then without the archived set, then with
+    /// fewer replicas, and then without GTID sets and alerts.
     func encoded() -> [UInt8] {
         var report = self
         while true {
@@ -73,6 +77,8 @@ struct ClusterReport: Codable, Hashable, Sendable {
             if bytes.count <= Self.maxBytes { return Array(bytes) }
             if report.refused != nil {
                 report.refused = nil
+            } else if report.archive?.writer?.archivedGTIDSet != nil {
+                report.archive?.writer?.archivedGTIDSet = nil
             } else if !report.replicas.isEmpty {
                 report.replicas.removeLast((report.replicas.count + 1) / 2)
             } else if !report.upstream.missingGTIDSet.isEmpty || !report.upstream.errantGTIDSet.isEmpty || !report.alerts.isEmpty {

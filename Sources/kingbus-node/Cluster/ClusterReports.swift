@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import NodeBase
 import NodeConsensus
 import Raft
 import Synchronization
@@ -38,6 +39,13 @@ final class ClusterReports: Sendable {
     }
 
     var all: [MemberID: Heard] { reports.withLock { $0 } }
+
+    /// The median of the clocks of this node and the reachable members, in seconds since 1970. With one wrong clock, the leader would purge too
+    /// much, which cannot be undone.
+    var medianClock: UInt64 {
+        let clocks = (all.values.filter { $0.isFresh(.now()) }.compactMap(\.report.clock) + [UnixTime.now.seconds]).sorted()
+        return clocks[(clocks.count - 1) / 2]
+    }
 
     /// A connection with the member was closed. The member may come back with another release.
     func connectionClosed(with member: MemberID) { reports.withLock { $0[member]?.isConnected = false } }

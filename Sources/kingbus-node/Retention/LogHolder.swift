@@ -1,4 +1,6 @@
-/// A reader, consumer or member that still needs a part of the log, and how much of the log may be kept for it.
+import Common
+
+/// A reader, consumer, member or archive that still needs a part of the log, and how much of the log may be kept for it.
 struct LogHolder: Hashable, Sendable {
     /// The most bytes of the log that are kept, in addition to what the retention settings keep, for each connected reader, for each member that is
     /// behind, and for each consumer without its own `hold_bytes`. With this limit, a reader that is stuck cannot fill the disk.
@@ -11,6 +13,8 @@ struct LogHolder: Hashable, Sendable {
         case consumer
         /// A member of the cluster that does not have the rest of the log yet.
         case member
+        /// The archive, which does not have the rest of the log yet.
+        case archive
     }
 
     var kind: Kind
@@ -19,4 +23,23 @@ struct LogHolder: Hashable, Sendable {
     var neededIndex: UInt64
     /// How many bytes may be kept for it, in addition to what would be kept without it.
     var maxBytes: UInt64
+}
+
+extension LogHolder {
+    /// The archive has no limit: only a person decides that it gets a gap.
+    ///
+    /// - Parameter acceptsGap: whether a person has decided that.
+    init(_ archive: ArchiveSettings, acceptsGap: Bool) {
+        self.init(kind: .archive, name: "archive", neededIndex: archive.archivedBelow, maxBytes: acceptsGap ? 0 : .max)
+    }
+}
+
+extension ClusterSettings {
+    /// The first segment that readers can get, from a node's log or from the archive.
+    ///
+    /// - Parameter first: the first segment of the node's log.
+    func firstReadable(withLogFrom first: UInt64) -> UInt64 {
+        guard let archive, first <= archive.archivedBelow else { return first }
+        return min(first, archive.floor)
+    }
 }

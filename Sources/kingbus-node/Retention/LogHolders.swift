@@ -41,8 +41,16 @@ extension ClusterView {
         freshReports.reduce(into: [:]) { places, report in places.merge(report.needs.consumers) { min($0, $1) } }
     }
 
+    /// The most bytes that a member lacks to have twice its `--min-free`. Below that, `--when-full purge` gives up unarchived segments.
+    var lackingBytes: UInt64 {
+        freshReports.map { report in
+            let wanted = min(report.diskMinimumBytes ?? 0, .max / 2) * 2
+            return wanted - min(wanted, report.diskFreeBytes)
+        }.max() ?? 0
+    }
+
     /// The report of this node, and the recent reports of other members.
-    private var freshReports: [ClusterReport] {
+    var freshReports: [ClusterReport] {
         [own] + membership.members.compactMap { member in heard[memberID(member)].flatMap { $0.isFresh(now) ? $0.report : nil } }
     }
 }

@@ -31,9 +31,9 @@ struct PurgePlan: Hashable, Sendable {
         count = wanted
         for holder in holders where wanted > 0 && holder.neededIndex < parts[wanted].firstIndex {
             // A connected reader can still read purged files, and continue in the files that are left. For a consumer or member, everything before
-            // the first segment is lost already.
+            // the first segment is lost already. An archive with a gap begins again at the first segment.
             let place = parts[..<wanted].lastIndex { $0.firstIndex <= holder.neededIndex }
-            guard let needed = place ?? (holder.kind == .reader ? 0 : nil) else { continue }
+            guard let needed = place ?? ([.reader, .archive].contains(holder.kind) ? 0 : nil) else { continue }
             let hold = Hold(holder: holder, byteCount: parts[needed..<wanted].reduce(0) { $0 + $1.byteCount })
             if hold.byteCount <= holder.maxBytes {
                 holding.append(hold)
@@ -47,5 +47,18 @@ struct PurgePlan: Hashable, Sendable {
         exceeded.removeAll { kept == 0 || $0.holder.neededIndex >= parts[kept].firstIndex }
         floor = count == 0 ? nil : parts[count].firstIndex
         byteCount = parts[..<count].reduce(0) { $0 + $1.byteCount }
+    }
+
+    /// Takes note that consumers lose nothing if they need this segment or a later one, because the archive has it.
+    mutating func spareConsumers(from index: UInt64) {
+        exceeded.removeAll { $0.holder.kind == .consumer && $0.holder.neededIndex >= index }
+    }
+}
+
+extension [LogPart] {
+    /// The fewest first segments that together have this size, or all but the last.
+    func count(freeing byteCount: UInt64) -> Int {
+        let total = reduce(0) { $0 + $1.byteCount }
+        return surplus(beyondBytes: total - Swift.min(total, byteCount))
     }
 }

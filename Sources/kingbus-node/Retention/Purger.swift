@@ -46,9 +46,26 @@ struct Purger: Sendable {
         do throws(AdminError) {
             let plan = try await purgePlan { self.surplus(of: $0, settings) }
             try await carryOut(plan)
+            if plan.floor == nil, settings.archive?.whenFull == .purge, plan.holding.contains(where: { $0.holder.kind == .archive }) {
+                try await makeRoom(settings)
+            }
         } catch {
             logger.debug("nothing is purged: \(error.message)")
         }
+    }
+
+    /// Longer than a node needs to delete purged files and to measure its disk again.
+    private static let deletionTime = Duration.seconds(1)
+
+    /// Purges as few segments that are not archived as give all members enough free space. Only those that exceed the limits are purged.
+    private func makeRoom(_ settings: ClusterSettings) async throws(AdminError) {
+        guard observer.clusterView().lackingBytes > 0 else { return }
+        // The reports may be from before the last purge. Its bytes would then be purged a second time, and be lost without need.
+        try? await Task.sleep(for: Self.deletionTime)
+        await hearMembers()
+        let lacking = observer.clusterView().lackingBytes
+        guard consensus.committed.snapshot.state.settings.archive?.whenFull == .purge else { return }
+        try await carryOut(try await purgePlan(acceptsGap: true) { min(self.surplus(of: $0, settings), $0.count(freeing: lacking)) })
     }
 
     /// How many of the first segments exceed the limits. May block.
@@ -93,7 +110,7 @@ struct Purger: Sendable {
         let goal = try request.goal
         let isDryRun = request.dryRun ?? false
         await hearMembers()
-        let plan = try await purgePlan { parts in
+        let plan = try await purgePlan(acceptsGap: request.force ?? false) { parts in
             switch goal {
             case .gtidSet(let set): parts.covered(by: set)
             case .bytes(let count): parts.surplus(beyondBytes: count)
@@ -102,9 +119,12 @@ struct Purger: Sendable {
         }
         let snapshot = consensus.committed.snapshot
         if !isDryRun { try await carryOut(plan) }
-        let first = plan.floor.flatMap { log.catalog.segment(holding: $0) }
-        return PurgeAnswer(
-            plan, isDryRun: isDryRun, purged: first.map { snapshot.purged.union($0.startState.executed) } ?? snapshot.purged)
+        let settings = snapshot.state.settings
+        let gone = plan.floor.flatMap { floor in
+            settings.firstReadable(withLogFrom: floor) < floor
+                ? settings.archive?.purged : log.catalog.segment(holding: floor)?.startState.executed
+        }
+        return PurgeAnswer(plan, isDryRun: isDryRun, purged: snapshot.purged.union(gone ?? GTIDSet()))
     }
 
     /// Waits until all connected members have reported again what their readers need. Older reports may name readers that are gone, which
@@ -120,22 +140,25 @@ struct Purger: Sendable {
 
     /// How many of the first segments received their last event more than `age` seconds ago. May block.
     private func expired(_ parts: [LogPart], age: UInt64) -> Int {
-        // Use the median of the members' clocks: with a wrong one, the node would purge too much, which cannot be undone.
-        let heard = observer.reports.all.values.filter { $0.isFresh(.now()) }.compactMap(\.report.clock)
-        let clocks = (heard + [UnixTime.now.seconds]).sorted()
-        return parts.expired(olderThan: age, at: clocks[(clocks.count - 1) / 2]) {
+        parts.expired(olderThan: age, at: observer.reports.medianClock) {
             log.catalog.segment(beginningWith: $0.firstIndex)?.fileTime
         }
     }
 
-    /// - Parameter wanted: returns how many segments may be purged; may block.
-    private func purgePlan(_ wanted: @escaping @Sendable ([LogPart]) -> Int) async throws(AdminError) -> PurgePlan {
+    /// - Parameters:
+    ///   - acceptsGap: whether segments may be purged that are not archived.
+    ///   - wanted: returns how many segments may be purged; may block.
+    private func purgePlan(acceptsGap: Bool = false, _ wanted: @escaping @Sendable ([LogPart]) -> Int) async throws(AdminError) -> PurgePlan
+    {
         let state = consensus.committed.snapshot.state
-        let holders = try observer.clusterView().logHolders(connected: Set(peers.reachable), state.settings.consumers)
+        let holders =
+            try observer.clusterView().logHolders(connected: Set(peers.reachable), state.settings.consumers)
+            + (state.settings.archive.map { [LogHolder($0, acceptsGap: acceptsGap)] } ?? [])
         // The log must not begin with a segment whose first entry is not committed yet.
         let parts = log.catalog.segments().filter { $0.firstIndex <= state.index }.map(LogPart.init)
         let plan = try? await NIOThreadPool.singleton.runIfActive { PurgePlan(of: parts, purging: wanted(parts), holders: holders) }
-        guard let plan else { throw .internalError }
+        guard var plan else { throw .internalError }
+        if let floor = plan.floor { plan.spareConsumers(from: state.settings.firstReadable(withLogFrom: floor)) }
         return plan
     }
 
@@ -144,9 +167,11 @@ struct Purger: Sendable {
         guard let floor = plan.floor, !Task.isCancelled else { return }
         let first = log.catalog.segments().first?.firstIndex ?? floor
         let promise = consensus.makeOutcomePromise()
-        consensus.loop.execute { [consensus] in consensus.purge(below: floor) { promise.succeed($0) } }
+        let gap = plan.exceeded.first { $0.holder.kind == .archive }
+        consensus.loop.execute { [consensus] in consensus.purge(below: floor, force: gap != nil) { promise.succeed($0) } }
         try AdminError.check((try? await promise.futureResult.get()) ?? .unknown)
         logger.change("purge", from: "log_begins_at=\(first)", to: "log_begins_at=\(floor), \(plan.byteCount) bytes removed")
+        if let gap { logger.warning("segments were purged before they were archived", metadata: ["bytes": "\(gap.byteCount)"]) }
         for hold in plan.exceeded where hold.holder.kind == .consumer {
             logger.warning(
                 "the log that a consumer needs was purged: the consumer is behind by more than its hold_bytes",
@@ -185,8 +210,15 @@ extension PurgeRequest {
     }
 }
 
+extension ArchivePurgeRequest {
+    /// - Throws: 400 unless the request has exactly one goal.
+    var goal: PurgeRequest.Goal {
+        get throws(AdminError) { try PurgeRequest(toGTIDSet: toGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true).goal }
+    }
+}
+
 extension PurgeAnswer {
-    fileprivate init(_ plan: PurgePlan, isDryRun: Bool, purged: GTIDSet) {
+    init(_ plan: PurgePlan, isDryRun: Bool, purged: GTIDSet) {
         func holds(_ holds: [PurgePlan.Hold]) -> [PurgeHold] {
             holds.map { PurgeHold(kind: PurgeHold.Kind(rawValue: $0.holder.kind.rawValue), name: $0.holder.name, bytes: $0.byteCount) }
         }

@@ -47,6 +47,7 @@ struct ForcedCluster: Sendable {
                 "former_members": "\(others.map(\.name).joined(separator: ","))", "last_entry": "\(state.index)", "term": "\(state.term)",
                 "executed": "\(state.executed)",
             ])
+        if state.settings.archive != nil { logger.warning("the archive is paused until you run kingbus-ctl archive resume") }
         return true
     }
 

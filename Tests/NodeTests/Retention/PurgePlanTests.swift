@@ -26,6 +26,31 @@ import Testing
         #expect(Self.parts.covered(by: SourceFile.set(set)) == count)
     }
 
+    @Test(arguments: [(0 as UInt64, 0), (1, 1), (10, 1), (11, 2), (60, 3), (.max, 3)])
+    func `as few segments go as free enough space, and never the last`(bytes: UInt64, count: Int) {
+        #expect(Self.parts.count(freeing: bytes) == count)
+    }
+
+    @Test func `segments that are not archived go only if a gap is accepted`() {
+        var archive = ArchiveSettings(url: "file:///a", timeline: .init(id: "t", firstIndex: 1), purged: GTIDSet())
+        archive.archivedBelow = 101
+        let kept = PurgePlan(of: Self.parts, purging: 3, holders: [LogHolder(archive, acceptsGap: false)])
+        #expect(kept.floor == 101 && kept.holding.map(\.byteCount) == [50] && kept.exceeded.isEmpty)
+        let forced = PurgePlan(of: Self.parts, purging: 3, holders: [LogHolder(archive, acceptsGap: true)])
+        #expect(forced.floor == 301 && forced.exceeded.map(\.holder.kind) == [.archive])
+        // After a gap, and before the next timeline has begun, the rest of the log is kept for that.
+        #expect(PurgePlan(of: Array(Self.parts[2...]), purging: 1, holders: [LogHolder(archive, acceptsGap: false)]).floor == nil)
+    }
+
+    @Test(arguments: [(1 as UInt64, 1 as UInt64), (201, 101), (301, 101), (401, 401)])
+    func `readers get the archive only if it reaches the log`(first: UInt64, readable: UInt64) {
+        var settings = ClusterSettings(segmentSize: 1)
+        #expect(settings.firstReadable(withLogFrom: first) == first)
+        settings.archive = ArchiveSettings(url: "file:///a", timeline: .init(id: "t", firstIndex: 101), purged: GTIDSet())
+        settings.archive?.archivedBelow = 301
+        #expect(settings.firstReadable(withLogFrom: first) == readable)
+    }
+
     @Test func `what was executed before the log began needs not be in the set`() {
         #expect(Array(Self.parts.dropFirst()).covered(by: SourceFile.set("11-20")) == 1)
     }

@@ -26,6 +26,7 @@ extension Node {
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
         answer.maintenance = maintenanceAnswer().maintenance
         answer.goneReplicas = goneReplicas(view, state)
+        answer.archive = archiveOverview(view)?.answer
         return answer
     }
 
@@ -68,6 +69,6 @@ extension Node {
     func alerts(_ view: ClusterView) -> [AlertAnswer] {
         // Everything else that a removed node knows is out of date.
         if membership.isRemoved { return [AlertAnswer(removed: identity.name)] }
-        return view.alerts + serverOverview(view).alerts
+        return view.alerts + (archiveOverview(view)?.alerts ?? []) + serverOverview(view).alerts
     }
 }

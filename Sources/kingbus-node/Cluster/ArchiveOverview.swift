@@ -1,0 +1,159 @@
+import ClusterAPI
+import Common
+import NodeBase
+
+/// The archive's state and alerts, from the cluster's settings and the members' reports.
+struct ArchiveOverview {
+    /// The archive is behind if a transaction has waited this long, and for three intervals.
+    static let behindSeconds: Double = 60
+    /// How long the alert for a gap lasts.
+    static let gapAlertSeconds: UInt64 = 7 * 86_400
+
+    private let settings: ArchiveSettings
+    private let hasLocalLimits: Bool
+    private let view: ClusterView
+    /// Seconds since 1970.
+    private let now: UInt64
+    /// The recent reports about the present timeline, by the members' names.
+    private let reports: [String: ArchiveReport]
+
+    /// Nil if the cluster has no archive.
+    ///
+    /// - Parameter now: seconds since 1970.
+    init?(_ settings: ClusterSettings, _ view: ClusterView, at now: UInt64) {
+        guard let archive = settings.archive else { return nil }
+        self.settings = archive
+        hasLocalLimits = settings.retainBytes != nil || settings.retainAge != nil
+        self.view = view
+        self.now = now
+        reports = view.freshReports.reduce(into: [:]) { reports, report in
+            if report.archive?.timeline == archive.timeline.id { reports[report.name] = report.archive }
+        }
+    }
+
+    private var writer: ArchiveReport.Writer? { view.leader.flatMap { reports[$0]?.writer } }
+
+    // MARK: - State
+
+    var answer: ArchiveAnswer {
+        let (state, reason) = state
+        var answer = ArchiveAnswer(state: state)
+        answer.reason = reason
+        answer.url = settings.url
+        answer.interval = settings.intervalMilliseconds / 1000
+        (answer.retainBytes, answer.retainAge) = (settings.retainBytes, settings.retainAge)
+        answer.whenFull = settings.whenFull == .purge ? .purge : .wait
+        answer.hasCredentials = !settings.sealedCredentials.isEmpty
+        answer.keys = UInt64(settings.sealedKeys.count)
+        answer.timeline = settings.timeline.id
+        (answer.segments, answer.bytes) = (settings.segmentCount, settings.byteCount)
+        answer.purgedGTIDSet = "\(settings.purged)"
+        answer.oldestTime = writer?.oldestTime.map(UnixTime.text)
+        (answer.lagSeconds, answer.pendingBytes) = (writer?.lagSeconds, writer?.pendingBytes)
+        answer.archivedGTIDSet = writer?.archivedGTIDSet
+        answer.nodes = view.membership.members.map { member in
+            let report = reports[member.name]
+            let unknown = view.isReachable(member) ? "it has not tried yet" : "it is not reachable"
+            return ArchiveAccess(
+                name: member.name, reachesStore: report?.reachesStore, reason: report?.reachesStore == nil ? unknown : report?.failure)
+        }
+        return answer
+    }
+
+    private var state: (ArchiveAnswer.State, reason: String?) {
+        if let pause = settings.pause { return (.paused, pause.reason) }
+        guard let writer else { return (.unknown, view.leader.map { "the leader \($0) has not reported yet" } ?? "there is no leader") }
+        if let failure = writer.failure { return (.failing, failure) }
+        return writer.hasCompared ? (.writing, nil) : (.comparing, "the leader compares the store with its log")
+    }
+
+    // MARK: - Alerts
+
+    var alerts: [AlertAnswer] {
+        [pauseAlert, behindAlert].compactMap(\.self) + accessAlerts + damageAlerts + [gapAlert].compactMap(\.self)
+    }
+
+    private var pauseAlert: AlertAnswer? {
+        guard let pause = settings.pause else { return nil }
+        return AlertAnswer(
+            code: .archivePaused, message: "nothing is written to the archive, and the nodes keep their log: \(pause.reason)",
+            hint: "If this cluster continues the history, stop any other one and run kingbus-ctl archive resume. If it is a copy, run "
+                + "kingbus-ctl archive off.")
+    }
+
+    private var behindAlert: AlertAnswer? {
+        guard let writer, writer.lagSeconds >= max(Self.behindSeconds, 3 * Double(settings.intervalMilliseconds) / 1000) else { return nil }
+        var message = "the archive is \(Self.text(seconds: writer.lagSeconds)) and \(writer.pendingBytes) bytes behind"
+        message += ", and the nodes purge nothing that it lacks"
+        let purges = settings.whenFull == .purge && hasLocalLimits
+        if let (name, seconds) = firstFullDisk(writer, minimums: purges ? 2 : 1) {
+            let time = seconds < 1 ? "now" : "in about \(Self.text(seconds: seconds))"
+            message += "; at this rate, the disk of \(name) is \(purges ? "so full that the archive gets a gap" : "full") \(time)"
+        }
+        let commands = [
+            settings.whenFull == .purge ? nil : "kingbus-ctl archive set --when-full purge",
+            hasLocalLimits ? nil : "kingbus-ctl retention set, because --when-full purge only purges what exceeds its limits",
+        ].compactMap(\.self)
+        let advice = purges ? "" : " If a gap in the archive is better than a full disk, run \(commands.joined(separator: ", and "))."
+        return AlertAnswer(code: .archiveBehind, message: message, hint: "kingbus-ctl archive status shows the reason." + advice)
+    }
+
+    /// The member whose free space first falls to a multiple of its `--min-free`, and the seconds until then. Nil if the log does not grow.
+    private func firstFullDisk(_ writer: ArchiveReport.Writer, minimums: Double) -> (name: String, seconds: Double)? {
+        guard let rate = writer.bytesPerSecond, rate > 0 else { return nil }
+        return view.freshReports.map { ($0.name, max(0, Double($0.diskFreeBytes) - minimums * Double($0.diskMinimumBytes ?? 0)) / rate) }
+            .min { $0.1 < $1.1 }
+    }
+
+    /// One alert for each cause, because all nodes usually have the same.
+    private var accessAlerts: [AlertAnswer] {
+        let failures = reports.compactMapValues { $0.reachesStore == false ? $0.failure : $0.damage == nil ? $0.writer?.failure : nil }
+        return Self.namesByText(failures).map { failure, names in
+            AlertAnswer(
+                code: .archiveUnreachable, message: "\(names) cannot use the archive: \(failure)",
+                hint: "Start or mount the store, or correct the settings with kingbus-ctl archive set. If the objects are lost, "
+                    + "kingbus-ctl archive resume --force begins again from the nodes' log.")
+        }
+    }
+
+    private var damageAlerts: [AlertAnswer] {
+        Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
+            AlertAnswer(
+                code: .archiveDamaged, message: "\(names) cannot read a part of the archive: \(damage)",
+                hint: "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --key-file. Readers cannot pass "
+                    + "it. kingbus-ctl archive purge gives up the archive up to there.")
+        }
+    }
+
+    private var gapAlert: AlertAnswer? {
+        guard let time = settings.lastGapAt, now - min(now, time) < Self.gapAlertSeconds else { return nil }
+        return AlertAnswer(
+            code: .archiveGap,
+            message: "the archive has a gap since \(UnixTime.text(time)): segments were purged before they were archived",
+            hint: "Make a new backup of the primary, because older ones cannot be rolled forward across the gap. kingbus-ctl archive "
+                + "list shows the timelines with the older history.")
+    }
+
+    /// - Parameter texts: by the members' names.
+    private static func namesByText(_ texts: [String: String]) -> [(text: String, names: String)] {
+        Dictionary(grouping: texts, by: \.value).map { ($0.key, $0.value.map(\.key).sorted().joined(separator: ", ")) }.sorted {
+            $0.1 < $1.1
+        }
+    }
+
+    /// `90 s`, `12 minutes`, `3 days`.
+    private static func text(seconds: Double) -> String {
+        let units: [(name: String, seconds: Double)] = [("years", 365 * 86_400), ("days", 86_400), ("hours", 3600), ("minutes", 60)]
+        let unit = units.first { seconds >= 2 * $0.seconds } ?? ("s", 1)
+        return "\(UInt64(min(max(0, seconds / unit.seconds), 1e9))) \(unit.name)"
+    }
+}
+
+extension ArchiveSettings.Pause {
+    fileprivate var reason: String {
+        switch self {
+        case .newCluster: "this cluster was recovered or restored, and the former one may still write there"
+        case .conflict: "the store has objects of another cluster with the same id, such as a copy of this one"
+        }
+    }
+}
