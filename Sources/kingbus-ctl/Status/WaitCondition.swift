@@ -34,10 +34,12 @@ struct WaitCondition {
         guard missing.isEmpty else { return "\(status.node) lacks \(missing)" }
         if goal == .archive { return try obstacle(in: status.archive, at: status.node) }
         guard goal == .replicas else { return nil }
-        if status.replicas.isEmpty { return "no replica is connected" }
+        // A bounded reader may never get the transactions.
+        let replicas = status.replicas.filter { $0.bounded != true }
+        if replicas.isEmpty { return "no replica is connected" }
         let index = self.index ?? status.appliedIndex
         self.index = index
-        let obstacles = status.replicas.compactMap { obstacle(at: $0, index, status.members) }
+        let obstacles = replicas.compactMap { obstacle(at: $0, index, status.members) }
         return obstacles.isEmpty ? nil : obstacles.joined(separator: ", ")
     }
 
