@@ -160,7 +160,7 @@ let package = Package(
         .executableTarget(
             name: "kingbus-ctl",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),

@@ -4,7 +4,7 @@ extension AdminClient {
     /// The error code with which a node answers if its search needs more time. The search goes on when it is asked again.
     package static let searchingReason: String = "still_searching"
     /// A node accepts no request with a much longer path.
-    private static let maxSetCharacters = 8000
+    private static let maxSetCharacters = 64 << 10
 
     /// Finds a cut through the log. This waits while the node indexes old segments.
     ///

@@ -25,7 +25,7 @@ package struct FilterOptions: ParsableArguments {
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "Only transactions committed at this time or later: 2026-11-21T08:00:00Z, '2026-11-21 08:00:00', 1795248000, -15m, or -1h30m.",
+            "Only transactions committed at this time or later: 2026-11-21T08:00:00Z, '2026-11-21 08:00:00', 14:05, 1795248000, or -1h30m.",
             valueName: "time"))
     package var since: String?
 
@@ -108,7 +108,7 @@ package struct FilterOptions: ParsableArguments {
 
     /// Whether a time is relative, so that the same option means another time later.
     package var hasRelativeTimes: Bool {
-        [since, until, startDatetime, stopDatetime].contains { $0.map(TimeText.isRelative) ?? false }
+        [since, until, startDatetime, stopDatetime].compactMap(\.self).contains { TimeText.isRelative($0) || TimeText.isTimeOfDay($0) }
     }
 
     /// A line for stderr if the times depend on this machine's time zone: the same command selects other transactions on another machine.

@@ -33,9 +33,12 @@ package struct TimeText {
         return text.hasPrefix("-") || text.lowercased().hasSuffix(" ago")
     }
 
+    /// Whether the text is a time of day without a date. It means another time on another day.
+    package static func isTimeOfDay(_ text: String) -> Bool { text.asTyped.contains(/^[0-9]{1,2}:[0-9]{2}/) }
+
     /// Returns microseconds since 1970.
     ///
-    /// - Parameter text: a date with or without a time, year first; a number of seconds, milliseconds or microseconds since 1970; or a span
+    /// - Parameter text: a date with or without a time, year first; a time of day, which means the last such time; a number of seconds, milliseconds or microseconds since 1970; or a span
     ///   before now: `-15m`, `-1h30m`, `-2 days`.
     package func microseconds(_ text: String) throws(ParseError) -> UInt64 {
         let typed = text.asTyped
@@ -43,10 +46,12 @@ package struct TimeText {
         if Self.isRelative(typed) {
             let span = try span(typed)
             seconds = now.timeIntervalSince1970 - span
+        } else if Self.isTimeOfDay(typed) {
+            seconds = try lastMoment(typed)
         } else if let epoch = try sinceEpoch(typed) {
             seconds = epoch
         } else {
-            seconds = try moment(typed)
+            seconds = try moment(typed, Self.separated(typed) ?? Self.compact(typed))
         }
         return UInt64(max(0, (seconds * 1e6).rounded()))
     }
@@ -99,8 +104,22 @@ package struct TimeText {
         }
     }
 
-    private func moment(_ text: String) throws(ParseError) -> Double {
-        guard let parts = Self.separated(text) ?? Self.compact(text) else { throw Self.error(text) }
+    /// The last moment up to now at which a clock has shown a time of day.
+    private func lastMoment(_ text: String) throws(ParseError) -> Double {
+        let (now, day) = (now.timeIntervalSince1970, 86400)
+        guard let parts = Self.separated("1970-01-01 \(text)") else { throw Self.error(text) }
+        let offset = parts.zone.flatMap(Zone.offset) ?? zone.offset(at: Int(now))
+        let (today, clock) = (Int(now) + offset).quotientAndRemainder(dividingBy: day)
+        let wanted = (parts.date.hour ?? 0) * 3600 + (parts.date.minute ?? 0) * 60 + (parts.date.second ?? 0)
+        // After clocks were set back, a time that is later by the clock may have passed today. It then exists twice, which is an error.
+        let setBack = parts.zone == nil ? max(0, zone.offset(at: Int(now) - 3600) - offset) : 0
+        let date = civilDate(daysSince1970: UInt64(clamping: wanted <= clock + setBack ? today : today - 1))
+        return try moment(text, Self.separated("\(date.year)-\(date.month)-\(date.day) \(text)"))
+    }
+
+    /// - Parameter parts: of the text; nil if it has none of the known forms.
+    private func moment(_ text: String, _ parts: Parts?) throws(ParseError) -> Double {
+        guard let parts else { throw Self.error(text) }
         let calendar = Calendar.utc
         let wanted = parts.date
         guard let date = calendar.date(from: wanted), case let there = calendar.dateComponents([.month, .day], from: date),

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import HTTPTypes
 
 /// The operations of the node that the API offers. `Node` carries them out.
@@ -23,6 +24,8 @@ package protocol AdminBackend: Sendable {
     func samplesAnswer(after time: UInt64) async -> SamplesAnswer
     func segmentsAnswer() async -> [SegmentAnswer]
     func entryAnswer(_ index: UInt64) async throws(AdminError) -> EntryAnswer
+    /// - Parameter held: see ``AdminClient/locate(_:after:)``.
+    func locate(_ target: LocateTarget, after held: GTIDSet?) async throws(AdminError) -> LocateAnswer
 
     func membersAnswer() async -> MembersAnswer
     func addMember(_ addition: MemberAddition) async throws(AdminError) -> MembersAnswer
@@ -109,6 +112,7 @@ enum AdminRoutes {
                 return try .json(await node.samplesAnswer(after: time))
             },
             .read("/v1/segments", "The files of this node's log, the oldest first.", node.segmentsAnswer),
+            locate(node),
             AdminRoute(
                 method: .get, path: "/v1/entries/{index}", summary: "A committed entry of this node's log, without its events.",
                 answer: .json(EntryAnswer.self)

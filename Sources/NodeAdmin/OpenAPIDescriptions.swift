@@ -139,6 +139,16 @@ enum OpenAPIDescriptions {
     ]
 
     private static let log = [
+        "Locate.transaction": "The first transaction after the cut. Null if the cut is at the log's end.",
+        "Locate.previous": "The last transaction before the cut. Null if there is none, or if it is purged.",
+        "Locate.gtid_set_before": "All transactions before the cut, also the purged ones.",
+        "LocatedTransaction.gtid": "The transaction's GTID.",
+        "LocatedTransaction.time": "Its commit time: RFC 3339, UTC, with microseconds.",
+        "LocatedTransaction.microseconds": "The same time, in microseconds since 1970.",
+        "LocatedTransaction.file": "The binlog file in which it begins, with the name that replicas see.",
+        "LocatedTransaction.position": "Where its first event begins in that file.",
+        "LocatedTransaction.server_id": "The server that wrote it first.",
+        "LocatedTransaction.summary": "The kinds of its first statements, and the first tables that it changes. It has no values.",
         "state": "What it is doing.",
         "UpstreamStatus.host": "The server in use, or the first one of the list. Null if no upstream is set.",
         "port": "The server's port. Null if no upstream is set.",

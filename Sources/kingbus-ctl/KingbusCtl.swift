@@ -33,7 +33,8 @@ struct KingbusCtl: AsyncParsableCommand {
         version: kingbusVersion,
         subcommands: [
             StatusCommand.self, TopCommand.self, WaitCommand.self, MembersCommand.self, LeaderCommand.self, UpstreamCommand.self,
-            VerifyCommand.self, SegmentsCommand.self, PurgeCommand.self, RetentionCommand.self, ConsumersCommand.self, UsersCommand.self,
+            VerifyCommand.self, SegmentsCommand.self, LocateCommand.self, PurgeCommand.self, RetentionCommand.self, ConsumersCommand.self,
+            UsersCommand.self,
             ReplicasCommand.self, AttachCommand.self, DoctorCommand.self,
             ServersCommand.self, FailoverCommand.self, PrimaryCommand.self, MaintenanceCommand.self, HistoryCommand.self,
             ArchiveCommand.self, BackupCommand.self, RecoverCommand.self,

@@ -167,7 +167,7 @@ import ToolArguments
         #expect(try utc.microseconds("-2d") == 1_800_000_000_000_000 - 172_800_000_000)
         #expect(try TimeText(timeZone: "Europe/Berlin", now: now).microseconds("2026-11-21 13:00") == noon)
         #expect(try TimeText(timeZone: "-05:00", now: now).microseconds("2026-11-21 07:00") == noon)
-        for text in ["", "yesterday", "2026-13-01", "2026-02-30", "12:00", "-15", "-m", "2026-11-21 25:00", "-1e400s"] {
+        for text in ["", "yesterday", "2026-13-01", "2026-02-30", "24:00", "-15", "-m", "2026-11-21 25:00", "-1e400s"] {
             #expect(throws: TimeText.ParseError.self) { try utc.microseconds(text) }
         }
         #expect(throws: TimeText.ParseError.self) { try TimeText(timeZone: "Nowhere/Land") }

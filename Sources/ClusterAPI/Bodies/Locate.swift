@@ -36,7 +36,7 @@ package struct LocatedTransaction: Codable, Hashable, Sendable {
     package var position: UInt64
     /// The server that wrote it first.
     package var serverID: UInt32
-    /// The beginning of its statement, or the first tables whose rows it changes. It has no values of rows.
+    /// The kinds of its first statements, and the first tables that it changes. It has no values.
     package var summary: String
 
     package init(gtid: String, time: String, microseconds: UInt64, file: String, position: UInt64, serverID: UInt32, summary: String) {

@@ -17,8 +17,6 @@ package struct ErrantTransactions: Sendable {
     /// The most transactions that are listed one by one.
     package static let maxListed = 100
     private static let maxParts = 5
-    /// Statements whose second word is not a name or a value.
-    private static let twoWords: Set = ["CREATE", "ALTER", "DROP", "RENAME", "FLUSH", "ANALYZE", "OPTIMIZE", "XA"]
 
     package let gtids: GTIDSet
     /// Those that change rows or definitions.
@@ -48,7 +46,7 @@ package struct ErrantTransactions: Sendable {
             current = Transaction(gtid: gtid, time: UInt64(header.timestamp))
         case .query:
             guard let statement = try StatementHead(of: event, checksum: checksum) else { return }
-            note(Self.kind(of: statement), changesData: !statement.isHarmless)
+            note(statement.kind, changesData: !statement.isHarmless)
         case .tableMap:
             let table = try? TableMapEvent(decoding: event, checksum: checksum)
             note(table.map { "rows of \($0.database).\($0.table)" }, changesData: true)
@@ -69,14 +67,6 @@ package struct ErrantTransactions: Sendable {
         if changesData { current?.changesData = true }
         guard let part, let parts = current?.parts, parts.count < Self.maxParts, !parts.contains(part) else { return }
         current?.parts.append(part)
-    }
-
-    /// Nil for the frame of a transaction.
-    private static func kind(of statement: StatementHead) -> String? {
-        let words = String(decoding: statement.text.prefix(64), as: UTF8.self).uppercased().split(whereSeparator: \.isWhitespace)
-            .map { $0.prefix(while: \.isLetter) }
-        guard let first = words.first.map(String.init), !first.isEmpty else { return "a statement" }
-        return ["BEGIN", "COMMIT"].contains(first) ? nil : words.prefix(twoWords.contains(first) ? 2 : 1).joined(separator: " ")
     }
 }
 

@@ -16,6 +16,7 @@ package final class MySQLService: Sendable {
     let committed: CommittedLog
     let catalog: SegmentCatalog
     let files: BinlogFiles
+    package let timeIndexes: TimeIndexes
     let logger: Logger
     package let tls: Reloadable<NIOSSLContext>
     let hostname: String
@@ -43,7 +44,7 @@ package final class MySQLService: Sendable {
     /// - Parameter handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
     package init(
         handshake: ServerHandshake.Configuration?, committed: CommittedLog, catalog: SegmentCatalog, tls: NIOSSLContext, hostname: String,
-        port: UInt16, logins: Logins, budget: ServingBudget, logger: Logger
+        port: UInt16, logins: Logins, budget: ServingBudget, timeIndexFiles: TimeIndexFiles? = nil, logger: Logger
     ) {
         self.handshake = Mutex(handshake)
         self.committed = committed
@@ -55,6 +56,9 @@ package final class MySQLService: Sendable {
         self.budget = budget
         self.logger = logger
         definitions = Definitions(logger: logger)
+        timeIndexes = TimeIndexes(files: timeIndexFiles, catalog: catalog, committed: committed) { error in
+            logger.warning("a file of the time index cannot be changed: \(error)")
+        }
         files = BinlogFiles { error in
             catalog.suspect(error)
             logger.error("the log cannot be read to find the upstream's binlog files in it: \(error)")
@@ -110,6 +114,13 @@ package final class MySQLService: Sendable {
     var segments: [Segment] {
         let visible = committed.visibleIndex
         return catalog.segments().filter { $0.startState.epoch > 0 && $0.firstIndex <= visible }
+    }
+
+    /// A search in the log as it is now.
+    ///
+    /// - Parameter isOver: whether the search is to be interrupted.
+    package func cutSearch(isOver: @escaping @Sendable () -> Bool) -> CutSearch {
+        CutSearch(catalog, committed.snapshot, timeIndexes, isOver: isOver)
     }
 
     /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone.

@@ -120,7 +120,7 @@ final class Node: AdminBackend, Sendable {
             loop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger,
             onChange: { upstream.setLacksSpace($0, on: .own) }, onStall: { NodeFailure().end($0) },
             onSlowness: { reporter.value?.reportNow() })
-        repair = try Repair(start, committed, diskGuard, logger)
+        repair = try Repair(start, committed, diskGuard, mysql.timeIndexes, logger)
         self.configuration = configuration
         self.reread = reread
         loaded = Mutex(Loaded(configuration: configuration, files: files))
@@ -169,7 +169,7 @@ final class Node: AdminBackend, Sendable {
             tls: try configuration.mysqlContext(),
             hostname: configuration.name, port: configuration.mysqlListen.port,
             logins: Logins(accounts: accounts, allowsAnyone: configuration.mysqlListen.isLoopback || configuration.isInsecure),
-            budget: budget, logger: logger)
+            budget: budget, timeIndexFiles: log.timeIndexFiles, logger: logger)
     }
 
     /// The settings for new connections to the MySQL port.
@@ -392,10 +392,12 @@ final class Node: AdminBackend, Sendable {
 }
 
 extension Repair {
-    fileprivate convenience init(_ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ logger: Logger) throws(LogError) {
+    fileprivate convenience init(
+        _ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ indexes: TimeIndexes, _ logger: Logger
+    ) throws(LogError) {
         let peers = start.peers
         try self.init(
-            log: start.log, committed: committed, logger: logger,
+            log: start.log, committed: committed, indexes: indexes, logger: logger,
             hasRoom: { diskGuard.space.hasRoom(for: $0) },
             source: {
                 let local = peers.currentLocal

@@ -5,6 +5,7 @@ import NIOPosix
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeServing
 import Synchronization
 
 /// Finds and replaces damaged files of the log. It reads all closed segments in the background, and checks files in which a reader has found an
@@ -19,6 +20,8 @@ final class Repair: Sendable {
         /// The speed at which a round reads, and the speed at which a suspected file is read.
         var bytesPerSecond = 32 << 20
         var suspectBytesPerSecond = 256 << 20
+        /// The speed at which a segment that has just closed is read for its time index.
+        var indexBytesPerSecond = 128 << 20
         /// The pause between two checks for errors that readers have found. It is also the first pause after a failed attempt to replace a file. That
         /// pause grows up to `longestPause`.
         var interval = Duration.seconds(1)
@@ -38,6 +41,7 @@ final class Repair: Sendable {
 
     private let log: Log
     private let committed: CommittedLog
+    private let indexer: SegmentIndexer?
     private let options: Options
     private let logger: Logger
     private let shared = Mutex(Status())
@@ -46,13 +50,17 @@ final class Repair: Sendable {
     /// Whether a file of this size may be added to the disk.
     private let hasRoom: @Sendable (UInt64) -> Bool
 
-    /// - Parameter committed: entries after its visible index are not checked, and their files are not replaced.
+    /// - Parameters:
+    ///   - committed: entries after its visible index are not checked, and their files are not replaced.
+    ///   - indexes: their files are written and removed in the background, too; nil to leave them alone.
     init(
-        log: Log, committed: CommittedLog, options: Options = Options(), logger: Logger, hasRoom: @escaping @Sendable (UInt64) -> Bool,
+        log: Log, committed: CommittedLog, indexes: TimeIndexes? = nil, options: Options = Options(), logger: Logger,
+        hasRoom: @escaping @Sendable (UInt64) -> Bool,
         source: @escaping @Sendable () -> SegmentSource
     ) throws(LogError) {
         self.log = log
         self.committed = committed
+        indexer = indexes.map { SegmentIndexer(indexes: $0, catalog: log.catalog, committed: committed, logger: logger) }
         self.options = options
         self.logger = logger
         self.hasRoom = hasRoom
@@ -83,6 +91,7 @@ final class Repair: Sendable {
     /// Works until the task is cancelled.
     func run() async {
         async let rounds: Void = goRound()
+        async let indexing: Void? = indexer?.run(interval: options.interval, RateLimiter(bytesPerSecond: options.indexBytesPerSecond))
         let rateLimiter = RateLimiter(bytesPerSecond: options.suspectBytesPerSecond)
         var pauses: [UInt64: (length: Duration, end: ContinuousClock.Instant)] = [:]
         while !Task.isCancelled {
@@ -96,7 +105,7 @@ final class Repair: Sendable {
             pauses = pauses.filter { damaged.contains($0.key) }
             try? await Task.sleep(for: options.interval)
         }
-        await rounds
+        _ = await (rounds, indexing)
     }
 
     // MARK: - Finding damage
@@ -109,6 +118,9 @@ final class Repair: Sendable {
             var next: UInt64 = 0
             while !Task.isCancelled, let segment = log.catalog.segments().dropLast().first(where: { $0.firstIndex >= next }) {
                 await examine(segment.firstIndex, rateLimiter)
+                if !status.damaged.contains(where: { $0.firstIndex == segment.firstIndex }) {
+                    await indexer?.complete(segment.firstIndex, rateLimiter)
+                }
                 next = segment.firstIndex + 1
             }
             if Task.isCancelled { return }

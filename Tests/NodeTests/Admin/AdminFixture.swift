@@ -68,6 +68,11 @@ final class AdminFixture: AdminBackend {
         return AdminSamples.entry
     }
 
+    func locate(_ target: LocateTarget, after held: GTIDSet?) -> LocateAnswer {
+        note("locate \(target) \(held?.description ?? "-")")
+        return AdminSamples.cut
+    }
+
     func membersAnswer() -> MembersAnswer { AdminSamples.members }
 
     func addMember(_ addition: MemberAddition) -> MembersAnswer {

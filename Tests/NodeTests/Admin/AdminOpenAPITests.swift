@@ -23,7 +23,7 @@ import Testing
                 == [
                     "delete /v1/consumers", "delete /v1/consumers/{name}", "delete /v1/members/{name}", "delete /v1/servers",
                     "delete /v1/servers/{name}", "delete /v1/users", "delete /v1/users/{name}", "get /", "get /healthz", "get /metrics",
-                    "get /readyz", "get /v1/samples",
+                    "get /readyz", "get /v1/samples", "get /v1/locate",
                     "get /v1/consumers", "get /v1/entries/{index}", "get /v1/members", "get /v1/openapi.json", "get /v1/primary",
                     "get /v1/replicas", "get /v1/retention", "get /v1/segments", "get /v1/servers", "get /v1/servers/{name}/primary",
                     "get /v1/servers/{name}/replica", "get /v1/status", "get /v1/upstream", "get /v1/users", "post /v1/consumers",
@@ -47,7 +47,7 @@ import Testing
     @Test(arguments: [
         "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention", "/v1/samples",
         "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
-        "/v1/servers/{name}/errant",
+        "/v1/servers/{name}/errant", "/v1/locate",
     ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()

@@ -66,6 +66,12 @@ enum AdminSamples {
 
     static let members = MembersAnswer(members: status.members, featureLevel: 1)
 
+    private static let located = LocatedTransaction(
+        gtid: "3e11fa47-71ca-11e1-9e33-c80aa9429562:24", time: "2026-11-21T08:00:00.250000Z", microseconds: 1_795_248_000_250_000,
+        file: "binlog.000003", position: 4711, serverID: 1, summary: "DROP TABLE shop.orders")
+    static let cut = LocateAnswer(
+        transaction: located, previous: located, gtidSetBefore: "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-23", purgedGTIDSet: "")
+
     static let entry = EntryAnswer(
         EntryHeader(
             kind: .noop, term: 3, index: 42, epoch: 0, file: [], position: 0, commitIndex: 41, payloadLength: 0, payloadChecksum: 7,
