@@ -1,4 +1,5 @@
 import Common
+import Log
 import Synchronization
 
 /// The committed state, for readers on other threads. It is a snapshot that a lock protects. Readers can be woken when there are new entries.
@@ -8,7 +9,7 @@ package final class CommittedLog: Sendable {
         package var state: LogState
         /// The last entry that readers may get. Every transaction up to this entry is complete, or it was aborted and is marked as aborted.
         package var visibleIndex: UInt64
-        /// The transactions that replicas cannot get any more.
+        /// The transactions that replicas cannot get any more, neither from the log nor from the archive.
         package var purged: GTIDSet
         /// The beginning of the last transaction, if the transaction is incomplete: its end has not arrived yet, or it was aborted.
         package var incomplete: Beginning?
@@ -33,6 +34,11 @@ package final class CommittedLog: Sendable {
         mutating func note(_ header: EntryHeader) {
             guard header.kind == .events, header.chunk != .middle else { return }
             incomplete = header.chunk == .begin ? Beginning(header) : nil
+        }
+
+        /// Updates `purged` after an entry was added to the state. The settings say how far back the archive reaches.
+        mutating func notePurged(after header: EntryHeader, in catalog: SegmentCatalog) {
+            if header.kind == .segment || header.kind == .settings { purged = catalog.purgedSet(state) }
         }
     }
 

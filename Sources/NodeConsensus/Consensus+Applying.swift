@@ -21,7 +21,7 @@ extension Consensus {
                     try snapshot.state.fold(entry)
                     snapshot.note(entry.header)
                     if entry.header.kind == .settings || entry.header.kind == .segment { settings = snapshot.state.settings }
-                    if entry.header.kind == .segment { snapshot.purged.formUnion(snapshot.state.lost) }
+                    snapshot.notePurged(after: entry.header, in: log.catalog)
                     if entry.header.kind == .membership { mayHaveMembers = true }
                     if entry.header.kind == .purge { purges = true }
                     if let completion = tail.removeFirst() { completions.append(completion) }
@@ -77,7 +77,7 @@ extension Consensus {
                 try snapshot.state.fold(header, payload: payload)
                 snapshot.note(header)
                 if header.kind == .settings || header.kind == .segment { changed = snapshot.state.settings }
-                if header.kind == .segment { snapshot.purged.formUnion(snapshot.state.lost) }
+                snapshot.notePurged(after: header, in: log.catalog)
                 appliedIndex = header.index
             }
             snapshot.visibleIndex = snapshot.state.visibleIndex

@@ -13,8 +13,17 @@ extension SegmentCatalog {
         return all.first { $0.firstIndex > segment.firstIndex }
     }
 
-    /// The transactions that replicas cannot get any more: those before the first segment, and those that the log never had.
-    package func purgedSet(_ state: LogState) -> GTIDSet { (segments().first?.startState.executed ?? GTIDSet()).union(state.lost) }
+    /// The archive, if it begins before the first segment and reaches it. Readers then get the earlier transactions from there.
+    package func earlierArchive(_ state: LogState) -> ArchiveSettings? {
+        guard let first = segments().first?.firstIndex, state.settings.firstReadable(withLogFrom: first) < first else { return nil }
+        return state.settings.archive
+    }
+
+    /// The transactions that replicas cannot get any more: those before the archive or the first segment, and those that the log never had.
+    package func purgedSet(_ state: LogState) -> GTIDSet { earlierArchive(state)?.purged.union(state.lost) ?? absentSet(state) }
+
+    /// The transactions that no segment of this node has: those before the first one, and those that the log never had.
+    package func absentSet(_ state: LogState) -> GTIDSet { (segments().first?.startState.executed ?? GTIDSet()).union(state.lost) }
 
     /// The header of the first entry of an incomplete transaction.
     ///
@@ -64,6 +73,16 @@ extension SegmentCatalog {
                 try body(header, payload.span.bytes)
             }
         }
+    }
+}
+
+extension ClusterSettings {
+    /// The first segment that readers can get, from a node's log or from the archive.
+    ///
+    /// - Parameter first: the first segment of the node's log.
+    package func firstReadable(withLogFrom first: UInt64) -> UInt64 {
+        guard let archive, first <= archive.archivedBelow else { return first }
+        return min(first, archive.floor)
     }
 }
 

@@ -1,4 +1,5 @@
 import Common
+import Log
 import Logging
 import NIOCore
 import NodeConsensus
@@ -159,7 +160,9 @@ extension Upstream {
     private func lastCommon(with facts: UpstreamPreparation.Facts) -> [GTID] {
         let snapshot = committed.snapshot
         guard snapshot.state.epoch > 0, let executed = facts.executed else { return [] }
-        let common = snapshot.state.executed.intersection(executed).subtracting(facts.purged).subtracting(snapshot.purged)
+        // The comparison does not read the archive.
+        let absent = consensus.log.catalog.absentSet(snapshot.state)
+        let common = snapshot.state.executed.intersection(executed).subtracting(facts.purged).subtracting(absent)
         let preferred = [facts.serverUUID, sourceUUID]
         let (first, others) = (
             common.entries.filter { preferred.contains($0.source.description) },

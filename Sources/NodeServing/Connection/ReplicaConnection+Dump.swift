@@ -1,5 +1,4 @@
 import Common
-import Log
 import Logging
 import NIOCore
 import NodeBase
@@ -49,31 +48,10 @@ extension ReplicaConnection {
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if service.sendsOn(request) { return refuse(request, .cutOff, context) }
-        if request.bounds?.hasTimes == true { return refuse(request, .fatal("This node cannot search its log for a time."), context) }
         findStart(of: request, context)
     }
 
-    /// Begins the dump. If much of the log has to be read to find its place, this happens first.
-    private func findStart(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
-        do {
-            let stream = try ReplicaStream(request, catalog: service.catalog, committed: service.committed, files: service.files)
-            if case .gtids(let held) = request.start, request.bounds == nil, !service.committed.contains(held) {
-                if service.isFormerPrimary(request.replicaUUID) { return refuse(request, .hasSurplus, context) }
-                service.replicaIsAhead(held, address: client.address)
-            }
-            start(stream, request, context)
-        } catch let unread as BinlogFiles.Unread {
-            service.files.read(unread, then: suspend(context) { self.findStart(of: request, context) })
-        } catch let failure as DumpFailure {
-            refuse(request, failure, context)
-        } catch {
-            service.catalog.suspect(error)
-            service.logger.error("a dump cannot begin: \(error)", metadata: client.metadata)
-            refuse(request, .unreadable, context)
-        }
-    }
-
-    private func refuse(_ request: ReplicaRequest, _ failure: DumpFailure, _ context: ChannelHandlerContext) {
+    func refuse(_ request: ReplicaRequest, _ failure: DumpFailure, _ context: ChannelHandlerContext) {
         var metadata = client.metadata
         metadata["error"] = "\(failure)"
         if !failure.missing.isEmpty { metadata["missing"] = "\(failure.missing.text(upTo: GTIDSet.maxLoggedBytes))" }
@@ -82,7 +60,11 @@ extension ReplicaConnection {
         sendError(failure.packet, context)
     }
 
-    private func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
+    func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        if let held = request.held, request.bounds == nil, !service.committed.contains(held) {
+            if service.isFormerPrimary(request.replicaUUID) { return refuse(request, .hasSurplus, context) }
+            service.replicaIsAhead(held, address: client.address)
+        }
         // A wrong sequence number in an ACK must not end the dump.
         parser.checksSequence = false
         let mayWriteMuch = tls == nil || hasWrittenMuch

@@ -49,6 +49,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
     private var loginDeadline: Scheduled<Void>?
     /// Nil if the connection takes commands.
     var dump: ReplicaDump?
+    /// Ends the requests to the archive's store for a dump that has not begun yet.
+    var cancelSearch: (() -> Void)?
     /// Whether an earlier dump was allowed large writes. The connection keeps its place among ``ServingBudget/largeTLSBuffers`` until it ends.
     var hasWrittenMuch = false
 
@@ -204,6 +206,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
         guard phase != .closed else { return }
         phase = .closed
         loginDeadline?.cancel()
+        cancelSearch?()
         service.registry.remove(client.id)
         if let dump {
             dump.stop()

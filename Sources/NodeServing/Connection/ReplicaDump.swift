@@ -43,14 +43,18 @@ final class ReplicaDump {
     private let compression: CompressionHandler?
     private let onEnd: (Ending) -> Void
 
-    /// Nil once the last event was written.
+    /// Nil once the last event was written, and while ``archiveFill`` has it.
     private var stream: ReplicaStream?
+    /// Set while another thread reads the archive for this dump.
+    private var archiveFill: ArchiveFill?
     /// Takes the place of the stream after the end of the reader's bounds.
     private var remainder: StreamRemainder?
     /// Whether the reader gets what it asked for, and does not only wait for it.
     private var isServed = false
     /// Whether the stream has nothing to send.
     private var isIdle = false
+    /// Whether the node stops.
+    private var isFinishing = false
     private(set) var isPumping = false
     /// Whether this is one of the dumps that ``LargeBuffers`` counts.
     private var hasLargeBuffers = false
@@ -92,10 +96,9 @@ final class ReplicaDump {
         metadata["server_id"] = "\(request.serverID)"
         metadata["server_uuid"] = "\(request.replicaUUID)"
         service.logger.info("a replica's dump begins", metadata: metadata)
-        if let nanoseconds = request.heartbeatNanoseconds {
-            let half = TimeAmount.nanoseconds(Int64(clamping: max(nanoseconds, 1_000_000)) / 2)
+        if let halfHeartbeatPeriod {
             lastWrite = .now()
-            repeatEvery(half) { $0.beat(half) }
+            repeatEvery(halfHeartbeatPeriod) { $0.beat() }
         }
         repeatEvery(.nanoseconds(request.writeTimeoutSeconds * 1_000_000_000 / Int64(ReaderProgress.maxIdleChecks))) { $0.checkReader() }
         if stream.isAhead { checkStart() }
@@ -105,6 +108,7 @@ final class ReplicaDump {
     private func register(_ stream: ReplicaStream) {
         service.registry.update(client.id) {
             $0.place = ReaderHold(segment: stream.cursor.segment, isAcknowledged: request.asksForACKs)
+            $0.readsArchive = stream.cursor.isArchived
             $0.acknowledgedTransactions = request.asksForACKs ? 0 : nil
             $0.activity = .streaming
             $0.serverID = request.serverID
@@ -126,6 +130,7 @@ final class ReplicaDump {
     func stop() {
         stream = nil
         remainder = nil
+        archiveFill.take()?.cancel()
         giveBackLargeBuffers()
         compression?.isStreaming = false
         for timer in timers { timer.cancel() }
@@ -152,17 +157,26 @@ final class ReplicaDump {
     }
 
     /// Sends what is visible until the socket is full or nothing is left.
-    func pump() {
+    func pump() { pump(beginningWith: nil) }
+
+    /// - Parameter filled: what another thread has just taken from the stream.
+    private func pump(beginningWith filled: ArchiveFill?) {
         guard !isPumping, let stream else { return }
         isPumping = true
         defer {
             isPumping = false
             if isIdle, context.channel.isWritable { giveBackLargeBuffers() }
-            if !hasLargeBuffers { stream.cursor.releaseBuffers() }
+            // What was read from the archive would have to be fetched again.
+            if !hasLargeBuffers, archiveFill == nil, !stream.cursor.isArchived { stream.cursor.releaseBuffers() }
         }
         isIdle = false
         var buffersLeft = compression == nil ? Self.buffersPerTurn : Self.compressedBuffersPerTurn
         do {
+            if let filled {
+                guard try pass(on: &filled.buffer, of: stream, filled.progress) else { return }
+                // The timer hardly ever finds the stream here.
+                beat()
+            }
             // A write may fail and end the connection before it returns.
             while self.stream != nil, context.channel.isActive, context.channel.isWritable {
                 guard buffersLeft > 0 else {
@@ -171,47 +185,75 @@ final class ReplicaDump {
                 }
                 if let farewell, stream.isBetweenEvents { return sendLast(farewell) }
                 buffersLeft -= 1
-                let fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
-                stream.writer.fillBytes = fillBytes
-                var buffer = group.takeBuffer(fillBytes: fillBytes)
-                let filling = Result { try stream.fill(&buffer) }
-                let isAtEnd = (try? filling.get()) == .ended
-                let isDone = isAtEnd || (try? filling.get()) == .caughtUp
-                // If the node stops, this is not all that there is. So the reader does not get an EOF.
-                let endsHere = isDone && stream.stopsBetweenTransactions
-                if isDone, request.isNonBlocking, !endsHere {
-                    stream.write(payload: EOFPacket().encoded(for: client.capabilities), into: &buffer)
-                }
-                send(buffer, of: stream)
-                group.giveBack(buffer, fillBytes: fillBytes)
-                note(stream, isDone ? .waiting : .streaming)
-                // If the log is damaged, the reader has been sent everything before that place.
-                if try filling.get() == .awaitsBlock { return }
-                if !isServed, !stream.isAhead {
-                    isServed = true
-                    service.refusals.forget(client.reader(of: request))
-                }
-                guard isDone else {
-                    takeLargeBuffers()
-                    allowReadingAhead(stream.cursor)
-                    continue
-                }
-                if endsHere { return closeOnceSent() }
-                if request.isNonBlocking { return onEnd(.takesCommands) }
-                if isAtEnd { return rest(after: stream) }
-                isIdle = true
-                // If something became visible after the stream looked and before the flag was set, nothing has woken this dump.
-                guard stream.cursor.isBehind else { return }
-                isIdle = false
+                stream.writer.fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
+                var buffer = group.takeBuffer(fillBytes: stream.writer.fillBytes)
+                if stream.cursor.isArchived { return fillOnThread(consume buffer, from: stream) }
+                let progress = Result { try stream.fill(&buffer) }
+                guard try pass(on: &buffer, of: stream, progress) else { return }
             }
         } catch let failure as DumpFailure {
-            sendLast(failure)
+            // Only the archive fails like this inside an event. The reader would take an error for the event's next bytes.
+            if stream.writer.packets.eventBytesLeft == 0 { return sendLast(failure) }
+            breakOff(failure)
         } catch {
             service.catalog.suspect(error)
-            service.logger.error("a dump broke off: \(error)", metadata: client.metadata)
-            // Not error 1236, at which a replica stops for good. After a lost connection it asks again, here or at another node.
-            self.stream = nil
+            breakOff(error)
+        }
+    }
+
+    /// Sends a buffer that the stream has filled, and ends the dump if that was its end.
+    ///
+    /// - Returns: whether the stream may have more at once.
+    /// - Throws: the error in `filling`. The reader has then been sent everything before that place.
+    private func pass(on buffer: inout ByteBuffer, of stream: ReplicaStream, _ filling: Result<ReplicaStream.Progress, any Error>) throws
+        -> Bool
+    {
+        let progress = try? filling.get()
+        let isDone = progress == .caughtUp || progress == .ended
+        // If the node stops, this is not all that there is. So the reader does not get an EOF.
+        let endsHere = isDone && isFinishing
+        if isDone, request.isNonBlocking, !endsHere { stream.write(payload: EOFPacket().encoded(for: client.capabilities), into: &buffer) }
+        send(buffer, of: stream)
+        group.giveBack(buffer, fillBytes: stream.writer.fillBytes)
+        note(stream, isDone ? .waiting : .streaming)
+        if try filling.get() == .awaitsBlock { return false }
+        if !isServed, !stream.isAhead {
+            isServed = true
+            service.refusals.forget(client.reader(of: request))
+        }
+        guard isDone else {
+            takeLargeBuffers()
+            allowReadingAhead(stream.cursor)
+            return true
+        }
+        if endsHere {
             closeOnceSent()
+        } else if request.isNonBlocking {
+            onEnd(.takesCommands)
+        } else if progress == .ended {
+            rest(after: stream)
+        } else {
+            // If something became visible after the stream looked, nothing has woken this dump.
+            isIdle = !stream.cursor.isBehind
+            return !isIdle
+        }
+        return false
+    }
+
+    /// Lends the stream to a thread that may wait for the store.
+    private func fillOnThread(_ buffer: consuming ByteBuffer, from stream: ReplicaStream) {
+        let fill = ArchiveFill(stream, buffer)
+        (self.stream, archiveFill) = (nil, fill)
+        let bound = NIOLoopBound(self, eventLoop: context.eventLoop)
+        service.workers.readArchive { [loop = context.eventLoop] in
+            fill.run()
+            loop.execute {
+                let dump = bound.value
+                guard dump.archiveFill.take() != nil else { return }
+                fill.stream.stopsBetweenTransactions = dump.isFinishing
+                dump.stream = fill.stream
+                dump.pump(beginningWith: fill)
+            }
         }
     }
 
@@ -235,7 +277,7 @@ final class ReplicaDump {
     }
 
     private func allowReadingAhead(_ cursor: LogCursor) {
-        guard hasLargeBuffers, cursor.readAheadOptions == nil, sentBytes >= ReadAhead.minBytes else { return }
+        guard hasLargeBuffers, cursor.readAheadOptions == nil, !cursor.isArchived, sentBytes >= ReadAhead.minBytes else { return }
         var options = ReadAhead.Options(pool: service.budget.readAheads)
         // With TLS or compression, reading is the smaller part of the work. A thread would cost more processor time, and save little.
         if compression == nil, (try? context.pipeline.syncOperations.handler(type: NIOSSLServerHandler.self)) == nil {
@@ -270,12 +312,18 @@ final class ReplicaDump {
             $0.sentTransactions = stream.selection.sentTransactions
             $0.sentBytes = sentBytes
             $0.owesACK = !unacknowledged.isEmpty
+            $0.readsArchive = stream.cursor.isArchived
             $0.place?.move(to: stream.cursor.segment, sentBytes: sentBytes, at: lastWrite)
         }
     }
 
-    /// Half a period has passed: sends a heartbeat if nothing was sent in it.
-    private func beat(_ half: TimeAmount) {
+    private var halfHeartbeatPeriod: TimeAmount? {
+        request.heartbeatNanoseconds.map { .nanoseconds(Int64(clamping: max($0, 1_000_000)) / 2) }
+    }
+
+    /// Sends a heartbeat if nothing was sent for half a period.
+    private func beat() {
+        guard let half = halfHeartbeatPeriod else { return }
         // Do not check whether the stream is idle: one that skips transactions which the reader has sends nothing either.
         guard context.channel.isWritable, stream != nil || remainder != nil, NIODeadline.now() - lastWrite >= half else { return }
         var buffer = context.channel.allocator.buffer(capacity: 256)
@@ -303,7 +351,7 @@ final class ReplicaDump {
 
     /// Ends the connection if the reader has accepted nothing for `net_write_timeout`, as MySQL does.
     private func checkReader() {
-        if !context.channel.isWritable { stream?.cursor.releaseBuffers() }
+        if !context.channel.isWritable, stream?.cursor.isArchived == false { stream?.cursor.releaseBuffers() }
         guard let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes),
             progress.isStuck(sentBytes: sentBytes, waitingBytes: waiting)
         else { return }
@@ -347,14 +395,16 @@ final class ReplicaDump {
 
     /// Ends the dump with an error, after the event that is being sent.
     func end(with failure: DumpFailure) {
-        guard stream != nil || remainder != nil else { return }
+        guard stream != nil || remainder != nil || archiveFill != nil else { return }
         farewell = failure
         context.eventLoop.assumeIsolated().scheduleTask(in: Self.farewellTimeout) { self.onEnd(.closes) }
-        if stream?.isBetweenEvents != false { sendLast(failure) } else { pump() }
+        if archiveFill == nil, stream?.isBetweenEvents != false { sendLast(failure) } else { pump() }
     }
 
     /// The node stops: ends the connection after the transaction that is being sent.
     func finish() {
+        isFinishing = true
+        if archiveFill != nil { return }
         if remainder.take() != nil { return closeOnceSent() }
         guard let stream else { return onEnd(.closes) }
         stream.stopsBetweenTransactions = true
@@ -372,6 +422,13 @@ final class ReplicaDump {
         last?.write(payload: failure.packet.encoded(for: client.capabilities), into: &buffer)
         (stream, remainder) = (nil, nil)
         context.write(NIOAny(buffer), promise: nil)
+        closeOnceSent()
+    }
+
+    /// Not with error 1236, at which a replica stops for good. After a lost connection it asks again, here or at another node.
+    private func breakOff(_ error: any Error) {
+        service.logger.error("a dump broke off: \(error)", metadata: client.metadata)
+        stream = nil
         closeOnceSent()
     }
 

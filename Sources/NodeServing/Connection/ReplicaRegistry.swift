@@ -49,6 +49,8 @@ package final class ReplicaRegistry: Sendable {
         package var owesACK = false
         /// Nil if there is no dump.
         package var place: ReaderHold?
+        /// Whether the segment of ``place`` is read from the archive.
+        package var readsArchive = false
 
         var reader: Reader { Reader(user: user, serverUUID: serverUUID) }
         package var isDumping: Bool { activity != .command }

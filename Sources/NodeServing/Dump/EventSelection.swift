@@ -74,7 +74,7 @@ final class EventSelection {
             isSkippingTransaction = false
             let opening = try GTIDEvent(decoding: event, checksum: cursor.checksum)
             guard let gtid = opening.gtid else { throw cursor.damaged("a transaction has no GTID") }
-            let verdict = bounds?.take(gtid, committedAt: opening.commitTime ?? UInt64(header.timestamp) * 1_000_000)
+            let verdict = bounds?.take(gtid, committedAt: header.commitTime(recorded: opening.commitTime))
             let hasReached = try hasReachedStart(eventBytes: UInt64(header.eventLength))
             if verdict == .end {
                 guard hasReached, request.held?.contains(gtid) != true else { throw DumpFailure.pastEnd(gtid) }

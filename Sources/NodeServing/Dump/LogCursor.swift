@@ -7,13 +7,13 @@ import NodeConsensus
 ///
 /// It is a class, because its other properties are used while ``reader`` lends out bytes.
 final class LogCursor {
-    private let catalog: SegmentCatalog
     private let committed: CommittedLog
     private let checkpoints: DumpCheckpoints
 
     // MARK: The place in the log
 
     private(set) var segment: Segment
+    private(set) var supply: SegmentSupply
     var reader: SegmentReader
     /// The last entry with events that was entered.
     private(set) var entryIndex: UInt64 = 0
@@ -54,8 +54,8 @@ final class LogCursor {
     /// Whether ``fileHead`` is the same as for a dump that began with the segment.
     private var hasReadHead: Bool
 
-    init(at start: ReplicaStart, catalog: SegmentCatalog, committed: CommittedLog, checkpoints: DumpCheckpoints) {
-        self.catalog = catalog
+    init(at start: ReplicaStart, committed: CommittedLog, checkpoints: DumpCheckpoints) {
+        supply = start.supply
         self.committed = committed
         self.checkpoints = checkpoints
         let (segment, checkpoint) = (start.segment, start.checkpoint)
@@ -70,6 +70,9 @@ final class LogCursor {
         fileHead = checkpoint.fileHead
         hasReadHead = start.awaited?.end == nil
     }
+
+    /// Whether ``segment`` is read from the archive, so that reading blocks on its store.
+    var isArchived: Bool { supply.archive != nil }
 
     /// Whether more is visible than has been read.
     var isBehind: Bool { lastVisible < limit ?? committed.visibleIndex }
@@ -126,7 +129,7 @@ final class LogCursor {
     /// Lets later dumps begin with the current entry, of which nothing has been read yet.
     private func noteCheckpoint(_ header: EntryHeader) {
         checkpointOffset = reader.entryOffset + checkpoints.distance
-        guard hasReadHead else { return }
+        guard hasReadHead, !isArchived else { return }
         checkpoints.note(
             DumpCheckpoint(
                 segmentIndex: segment.firstIndex, index: header.index, offset: reader.entryOffset, position: position, executed: walked,
@@ -137,16 +140,14 @@ final class LogCursor {
 
     /// The segment after the current one; nil if none was visible at the last call of ``nextEntry()``.
     ///
-    /// - Throws: ``DumpFailure/gap`` if entries are missing before it.
-    func nextSegment() throws(DumpFailure) -> Segment? {
-        guard let next = catalog.segment(after: segment), next.firstIndex <= lastVisible else { return nil }
-        // A follower that lacked what the cluster has purged has begun a new log.
-        guard segment.isFollowed(by: next) else { throw DumpFailure.gap }
-        return next
+    /// - Throws: as ``SegmentSupply/next(after:through:)``.
+    func nextSegment() throws -> (segment: Segment, supply: SegmentSupply)? {
+        try supply.next(after: segment, through: lastVisible)
     }
 
     /// Moves to the beginning of a segment that ``nextSegment()`` has returned.
-    func enter(_ next: Segment) {
+    func enter(_ next: Segment, from supply: SegmentSupply) {
+        self.supply = supply
         // This includes skipped transactions, which have no events.
         walked = next.startState.executed
         segment = next
@@ -159,6 +160,21 @@ final class LogCursor {
     }
 
     // MARK: - Events
+
+    /// Makes sure that the next bytes of an archived entry can be read. No error can be sent once their event has begun.
+    ///
+    /// - Throws: ``LogError`` if they are damaged, or the store fails.
+    func checkArchived(byteCount: Int) throws(LogError) {
+        let step = SegmentReader.bufferBytes
+        let buffered = try reader.fillPayload(atLeast: min(byteCount, step))
+        guard buffered < byteCount else { return }
+        // To read one byte, the archive checks the whole frame with it, which is larger than a step.
+        let byte = UnsafeMutableRawBufferPointer.allocate(byteCount: 1, alignment: 1)
+        defer { byte.deallocate() }
+        for distance in stride(from: buffered, to: byteCount + step, by: step) {
+            try segment.read(at: reader.offset + UInt64(min(distance, byteCount - 1)), into: byte)
+        }
+    }
 
     /// The header of ``format``; nil if there is none.
     var formatHeader: EventHeader? {

@@ -1,44 +1,113 @@
+import Archive
 import Common
 import Log
 import NodeBase
 import NodeConsensus
 
-/// Where in the log a dump begins.
+/// Where in the log, or in its archive, a dump begins.
 struct ReplicaStart {
-    var segment: Segment
-    /// Somewhere before the first event that the reader gets.
-    var checkpoint: DumpCheckpoint
-    /// The place that the reader asks for; nil if it asks only by GTID, or for the oldest file.
-    var awaited: BinlogFiles.Place?
+    /// Thrown if the dump begins before the node's log, and the archive may have that part.
+    struct Archived: Error {}
 
-    /// - Throws: ``DumpFailure`` if the reader needs something that is purged or does not exist; ``BinlogFiles/Unread`` if much of the log
-    ///   has to be read first; ``LogError`` if the log cannot be read.
+    let segment: Segment
+    let supply: SegmentSupply
+    /// Somewhere before the first event that the reader gets.
+    let checkpoint: DumpCheckpoint
+    /// The place that the reader asks for; nil if it asks only by GTID, or for the oldest file.
+    let awaited: BinlogFiles.Place?
+
+    /// - Parameter checkpoint: nil for the segment's beginning.
+    private init(
+        _ request: ReplicaRequest, in segment: Segment, from supply: SegmentSupply, at checkpoint: DumpCheckpoint? = nil,
+        awaiting awaited: BinlogFiles.Place? = nil
+    ) throws(DumpFailure) {
+        self.segment = segment
+        self.supply = supply
+        self.checkpoint = checkpoint ?? DumpCheckpoint(segment.startState, in: segment, at: segment.firstEntryOffset)
+        self.awaited = awaited
+        // From here on, the dump itself sees each transaction.
+        if let end = request.bounds?.end(in: self.checkpoint.executed) { throw DumpFailure.pastEnd(end) }
+    }
+
+    /// Finds the beginning in the node's log.
+    ///
+    /// - Parameter snapshot: if the request has times, the one in which they were searched.
+    /// - Throws: ``DumpFailure`` if the reader needs something that is purged or does not exist; ``Archived``; ``BinlogFiles/Unread`` if
+    ///   much of the log has to be read first; ``LogError`` if the log cannot be read.
     init(_ request: ReplicaRequest, in catalog: SegmentCatalog, _ snapshot: CommittedLog.Snapshot, _ files: BinlogFiles) throws {
         let segments = catalog.segments().filter { $0.startState.epoch > 0 && $0.firstIndex <= snapshot.visibleIndex }
         guard let first = segments.first else { throw DumpFailure.empty }
         if request.expandsPayloads, !request.isNonBlocking, case .position = request.start { throw DumpFailure.expandedByPosition }
         if let held = request.held, let end = request.bounds?.end(in: held) { throw DumpFailure.pastEnd(end) }
-        let checkpoint: DumpCheckpoint?
+        let supply = SegmentSupply(catalog)
+        let archive = catalog.earlierArchive(snapshot.state)
+        // A place that other dumps have passed after the snapshot may be after a cut that no search has seen.
+        func known(_ checkpoint: DumpCheckpoint?) -> DumpCheckpoint? {
+            checkpoint.flatMap { request.bounds == nil || $0.index <= snapshot.visibleIndex + 1 ? $0 : nil }
+        }
         if let target = request.place, !target.file.isEmpty {
-            let place = try files.find(target, in: segments, snapshot, canWait: !request.isNonBlocking)
-            awaited = place
-            segment = place.segment
-            checkpoint = place.end ?? files.checkpoints.last(before: place)
-        } else if case .gtids(let held) = request.start {
+            let place: BinlogFiles.Place
+            do {
+                place = try files.find(target, in: segments, snapshot, canWait: !request.isNonBlocking)
+            } catch let failure as DumpFailure where failure.isUnknownFile && archive != nil {
+                guard first.start.isComparable(to: target), first.start.isAtOrAfter(target) else { throw failure }
+                throw Archived()
+            }
+            let checkpoint = place.end ?? known(files.checkpoints.last(before: place))
+            try self.init(request, in: place.segment, from: supply, at: checkpoint, awaiting: place)
+        } else if let held = request.held {
             guard snapshot.purged.isSubset(of: held) else { throw DumpFailure.purged(snapshot.purged.subtracting(held), held: held) }
             // Segments may have been purged after the snapshot was taken. Beginning with the first one that is left would skip
             // transactions.
             guard let found = segments.last(where: { $0.startState.executed.isSubset(of: held) }) else {
+                if archive != nil { throw Archived() }
                 throw DumpFailure.purged(first.startState.executed.subtracting(held), held: held)
             }
-            segment = found
-            checkpoint = files.checkpoints.last(in: found, holding: held)
+            try self.init(request, in: found, from: supply, at: known(files.checkpoints.last(in: found, holding: held)))
         } else {
-            segment = first
-            checkpoint = nil
+            if archive != nil, !first.startState.executed.isSubset(of: snapshot.purged) { throw Archived() }
+            try self.init(request, in: first, from: supply)
         }
-        self.checkpoint = checkpoint ?? DumpCheckpoint(segment.startState, in: segment, at: segment.firstEntryOffset)
-        // From here on, the dump itself sees each transaction.
-        if let end = request.bounds?.end(in: self.checkpoint.executed) { throw DumpFailure.pastEnd(end) }
+    }
+
+    /// Finds the beginning in the archive, after ``Archived`` was thrown. Blocks.
+    ///
+    /// - Throws: ``DumpFailure`` if the archive lacks it, too; the errors of reading a segment of `archive`.
+    init(_ request: ReplicaRequest, in archive: ArchiveReader, before catalog: SegmentCatalog) throws {
+        let recorded = try archive.recorded()
+        if let target = request.place, !target.file.isEmpty {
+            let (found, place, checkpoint) = try Self.find(target, in: recorded)
+            let supply = SegmentSupply(catalog, from: found, of: archive)
+            try self.init(request, in: found.segment, from: supply, at: checkpoint, awaiting: place)
+        } else if let held = request.held {
+            // If there is none, the archive was purged just now. The next request gets the error for that.
+            guard let found = try recorded.lastSegment(whereStart: { $0.executed.isSubset(of: held) }) else { throw DumpFailure.gap }
+            let checkpoint = found.checkpoints.last { $0.executed.isSubset(of: held) }
+            try self.init(request, in: found.segment, from: SegmentSupply(catalog, from: found, of: archive), at: checkpoint)
+        } else {
+            guard let first = try recorded.firstSegment() else { throw DumpFailure.gap }
+            var (segment, supply) = (first.segment, SegmentSupply(catalog, from: first, of: archive))
+            // A cluster's first segments are from before it had an upstream.
+            while segment.startState.epoch == 0, let next = try supply.next(after: segment, through: .max) { (segment, supply) = next }
+            try self.init(request, in: segment, from: supply)
+        }
+    }
+
+    private static func find(
+        _ target: UpstreamPosition, in recorded: ArchiveCatalog
+    ) throws -> (ArchivedSegment, BinlogFiles.Place, DumpCheckpoint?) {
+        var limit = UInt64.max
+        while let found = try recorded.lastSegment(whereStart: { $0.index < limit && ($0.epoch == 0 || target.isAtOrAfter($0.start)) }),
+            found.segment.startState.epoch > 0
+        {
+            do {
+                let (place, checkpoint) = try BinlogFiles.find(target, in: found.segment, between: found.checkpoints, before: found.end)
+                return (found, place, checkpoint)
+            } catch let failure as DumpFailure where failure.isUnknownFile && target == found.segment.start {
+                // The segment begins after a file's FORMAT_DESCRIPTION, and only the one before knows that.
+                limit = found.segment.startState.index
+            }
+        }
+        throw DumpFailure.unknownFile
     }
 }

@@ -59,6 +59,7 @@ extension ReplicaStream {
             cursor.reader.consumePayload(length)
             return
         }
+        if cursor.isArchived { try cursor.checkArchived(byteCount: length) }
         if !writer.hasBegun || cursor.position.file != writer.replica.file {
             try writer.correctPosition(nextIsFormat: false, into: &output)
         }

@@ -51,16 +51,23 @@ final class ReplicaStream {
     /// The ACK that the last event of the last buffer asks for; nil if it asks for none.
     private(set) var requestedACK: UnacknowledgedTransactions.Request?
 
-    /// Finds where to begin.
+    /// Finds where to begin in the node's log.
     ///
+    /// - Parameter searched: the snapshot in which the request's times were searched; nil if it has none.
     /// - Throws: as ``ReplicaStart/init(_:in:_:_:)``.
-    init(_ request: ReplicaRequest, catalog: SegmentCatalog, committed: CommittedLog, files: BinlogFiles) throws {
-        let snapshot = committed.snapshot
-        let start = try ReplicaStart(request, in: catalog, snapshot, files)
+    convenience init(
+        _ request: ReplicaRequest, catalog: SegmentCatalog, committed: CommittedLog, in searched: CommittedLog.Snapshot? = nil,
+        files: BinlogFiles
+    ) throws {
+        let start = try ReplicaStart(request, in: catalog, searched ?? committed.snapshot, files)
+        self.init(request, at: start, committed: committed, checkpoints: files.checkpoints)
+    }
+
+    init(_ request: ReplicaRequest, at start: ReplicaStart, committed: CommittedLog, checkpoints: DumpCheckpoints) {
         self.request = request
-        cursor = LogCursor(at: start, catalog: catalog, committed: committed, checkpoints: files.checkpoints)
+        cursor = LogCursor(at: start, committed: committed, checkpoints: checkpoints)
         selection = EventSelection(request, awaiting: start.awaited, at: cursor)
-        writer = DumpWriter(request, serverID: snapshot.state.serverID, cursor: cursor, selection: selection)
+        writer = DumpWriter(request, serverID: committed.snapshot.state.serverID, cursor: cursor, selection: selection)
     }
 
     /// Whether the reader asked for a place that this node had not applied, and still waits for the events there.
@@ -72,7 +79,7 @@ final class ReplicaStream {
     // MARK: - Filling
 
     /// Appends packets to an empty buffer until it is full, ``walkBytes`` were read, nothing visible is left, or the last event
-    /// asks for an ACK.
+    /// asks for an ACK. It blocks on the archive's store if the cursor ``LogCursor/isArchived``.
     func fill(_ output: inout ByteBuffer) throws -> Progress {
         writer.packets.beginBuffer()
         requestedACK = nil
@@ -139,13 +146,14 @@ final class ReplicaStream {
         }
         // Events before the place that was asked for are read, too: their GTIDs belong into the next file's PREVIOUS_GTIDS.
         isInEvents = !selection.isSkippingRun
-        isVerified = false
+        // The archive has checksums of its own. To read an entry twice, its frames would be decompressed three times.
+        isVerified = cursor.isArchived
         return .more
     }
 
     /// Moves to the next segment, unless the bounds end before it; false if none is visible yet.
     private func nextSegment(_ output: inout ByteBuffer) throws -> Bool {
-        guard let next = try cursor.nextSegment() else {
+        guard let (next, supply) = try cursor.nextSegment() else {
             try writer.endFormat(before: nil, into: &output)
             return false
         }
@@ -154,7 +162,7 @@ final class ReplicaStream {
         selection.checkEnd(before: next)
         if selection.isAtEnd { return true }
         try selection.checkNothingIsSkipped(before: next)
-        cursor.enter(next)
+        cursor.enter(next, from: supply)
         return true
     }
 

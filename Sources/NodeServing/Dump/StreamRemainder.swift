@@ -5,14 +5,12 @@ struct StreamRemainder {
     private var packets: EventPacketWriter
     /// Nil if the reader has no position that a heartbeat could name.
     private let heartbeat: [UInt8]?
-    /// If this is false, nothing can be written.
-    let isBetweenEvents: Bool
 
+    /// The stream must be between two events.
     init(of stream: ReplicaStream) {
         let replica = stream.writer.replica
         packets = stream.writer.packets
         heartbeat = stream.writer.hasBegun && replica.excessBytes <= 0 ? replica.heartbeat : nil
-        isBetweenEvents = stream.isBetweenEvents
     }
 
     mutating func writeHeartbeat(into output: inout ByteBuffer) {

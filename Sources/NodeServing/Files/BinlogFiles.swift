@@ -105,6 +105,28 @@ final class BinlogFiles: Sendable {
         return place
     }
 
+    /// Finds where a dump from `target` on begins in one closed segment. It reads only the part around the target, on this thread.
+    ///
+    /// - Parameters:
+    ///   - checkpoints: places in the segment, ascending.
+    ///   - next: the state with which the next segment begins.
+    /// - Returns: also the checkpoint to begin at; nil for the segment's beginning.
+    /// - Throws: as ``find(_:in:_:canWait:)``, but never ``Unread``.
+    static func find(
+        _ target: UpstreamPosition, in segment: Segment, between checkpoints: [DumpCheckpoint], before next: LogState
+    ) throws -> (place: Place, checkpoint: DumpCheckpoint?) {
+        let ordered = checkpoints.filter { $0.position.isComparable(to: target) }
+        let earlier = ordered.prefix { !$0.position.isAtOrAfter(target) }
+        let later = ordered.dropFirst(earlier.count).first { $0.position != target }
+        let files = BinlogFiles(checkpoints: DumpCheckpoints(Array(earlier)))
+        // Not the last one: a target shortly after a file's end is only known by the events before it.
+        if let first = earlier.dropLast().last { files.walks.skip(segment, to: first) }
+        let snapshot = CommittedLog.Snapshot(state: next, visibleIndex: later.map { $0.index - 1 } ?? next.index, purged: GTIDSet())
+        try files.walks.read(segment, through: snapshot.visibleIndex)
+        let place = try files.find(target, in: [segment], snapshot, canWait: false)
+        return (place, files.checkpoints.last(before: place))
+    }
+
     /// - Parameter next: the next position that the log has in the target's file after this segment; set to the one in the segment.
     /// - Returns: nil if an older segment may have the target, or none.
     private func find(
@@ -252,7 +274,7 @@ final class BinlogFiles: Sendable {
 
 extension Segment {
     /// The position of the segment's first event, as readers see it.
-    var start: UpstreamPosition { UpstreamPosition(file: startState.servedFile, offset: startState.position) }
+    var start: UpstreamPosition { startState.start }
 
     /// A position, as readers see it, at which all of the segment's events have ended.
     ///
@@ -287,6 +309,9 @@ extension CommittedLog.Snapshot {
 }
 
 extension LogState {
+    /// The position of the first event after this state, as readers see it.
+    var start: UpstreamPosition { UpstreamPosition(file: servedFile, offset: position) }
+
     /// The end of the log, as readers see it. In a new file, that is after the PREVIOUS_GTIDS, which is not stored.
     var binlogEnd: UpstreamPosition {
         UpstreamPosition(file: servedFile, offset: isAfterFormat ? position + previousGTIDsBytes : position)

@@ -29,7 +29,7 @@ extension DumpCheckpoint {
         segmentIndex = segment.firstIndex
         index = state.index + 1
         self.offset = offset
-        position = UpstreamPosition(file: state.servedFile, offset: state.position)
+        position = state.start
         executed = state.executed
         format = state.formatDescription
         checksum = state.checksum
@@ -46,9 +46,12 @@ final class DumpCheckpoints: Sendable {
     /// Bytes of a segment's file between two places.
     let distance: UInt64
     /// Ascending.
-    private let list = Mutex<[DumpCheckpoint]>([])
+    private let list: Mutex<[DumpCheckpoint]>
 
-    init(distance: UInt64 = 16 << 20) { self.distance = distance }
+    init(_ known: [DumpCheckpoint] = [], distance: UInt64 = 16 << 20) {
+        list = Mutex(known)
+        self.distance = distance
+    }
 
     /// Keeps a place, unless there is another one near it or there are enough newer ones.
     func note(_ checkpoint: DumpCheckpoint) {

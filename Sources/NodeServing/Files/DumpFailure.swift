@@ -11,6 +11,8 @@ struct DumpFailure: Error, CustomStringConvertible {
 
     var description: String { "\(packet.code.rawValue) \(packet.message)" }
 
+    var isUnknownFile: Bool { packet == Self.unknownFile.packet }
+
     /// The reason in the list of refused readers. It names only as many missing transactions as a person reads.
     var summary: String {
         guard !missing.isEmpty else { return packet.message }
@@ -76,7 +78,17 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let unreadable = elsewhere("This node cannot read its log at that position; connect to another one, or try again.")
     static let cutOff = elsewhere(
         "This node has no contact to a leader of its cluster, and has nothing that the replica lacks; connect to another one.")
+    static let noArchivePlace = elsewhere(
+        "This node serves \(ArchivePlaces.maxDumps) dumps from the archive already; connect to another one, or try again.")
     static let empty = elsewhere("Kingbus has received nothing from its upstream yet; try again later.")
+
+    /// The store may answer later, or at another node.
+    static func archiveUnavailable(_ reason: String) -> DumpFailure {
+        elsewhere("This node cannot read the archive now; connect to another one, or try again. The reason: \(reason)")
+    }
+
+    /// An object is missing or damaged. It is the same at all nodes, and nothing may be skipped.
+    static func archiveDamaged(_ reason: String) -> DumpFailure { fatal("The archive cannot give the next events: \(reason)") }
 
     /// Error 1053. A replica treats it like a lost connection: it connects to the next of its sources, or tries again if there is only one.
     /// At error 1236 it would stop for good, and at most others it would continue to try here.

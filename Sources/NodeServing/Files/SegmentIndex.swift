@@ -44,8 +44,10 @@ struct SegmentIndex: Sendable {
     private var run: Event?
     private var names: ServedNames
 
-    init(_ segment: Segment) {
-        nextIndex = segment.firstIndex
+    /// - Parameter checkpoint: where to begin; nil for the segment's beginning.
+    init(_ segment: Segment, from checkpoint: DumpCheckpoint? = nil) {
+        offset = checkpoint?.offset
+        nextIndex = checkpoint?.index ?? segment.firstIndex
         names = ServedNames(segment.startState)
     }
 

@@ -61,6 +61,9 @@ final class SegmentIndexCache: Sendable {
         }
     }
 
+    /// Leaves out the part of a segment before a checkpoint. Nothing of the segment may have been read yet.
+    func skip(_ segment: Segment, to checkpoint: DumpCheckpoint) { note(SegmentIndex(segment, from: checkpoint), of: segment) }
+
     // MARK: - Reading
 
     /// Reads the rest of the segment on this thread.

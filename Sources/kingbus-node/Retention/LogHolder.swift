@@ -33,13 +33,3 @@ extension LogHolder {
         self.init(kind: .archive, name: "archive", neededIndex: archive.archivedBelow, maxBytes: acceptsGap ? 0 : .max)
     }
 }
-
-extension ClusterSettings {
-    /// The first segment that readers can get, from a node's log or from the archive.
-    ///
-    /// - Parameter first: the first segment of the node's log.
-    func firstReadable(withLogFrom first: UInt64) -> UInt64 {
-        guard let archive, first <= archive.archivedBelow else { return first }
-        return min(first, archive.floor)
-    }
-}

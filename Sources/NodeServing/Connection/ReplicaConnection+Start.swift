@@ -1,0 +1,88 @@
+import Archive
+import Common
+import Log
+import Logging
+import NIOCore
+import NodeArchive
+import NodeBase
+import NodeConsensus
+
+/// The search for a dump's beginning. The connection is suspended while other threads do the parts that take long.
+extension ReplicaConnection {
+    /// How often a dump looks for a free place among those that read the archive.
+    private static let placeInterval = TimeAmount.milliseconds(100)
+
+    /// Begins the dump, or refuses it.
+    func findStart(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        guard request.bounds?.hasTimes == true else { return findStart(of: request, in: nil, context) }
+        let (service, channel) = (service, context.channel)
+        wait(for: request, on: service.workers.search, context) {
+            let snapshot = service.committed.snapshot
+            return (try request.withCuts(of: service.cutSearch(in: snapshot) { !channel.isActive }, in: snapshot), snapshot)
+        } then: { [self] bounded, snapshot in
+            findStart(of: bounded, in: snapshot, context)
+        }
+    }
+
+    /// - Parameter searched: the snapshot in which the request's times were searched; nil if it has none.
+    private func findStart(of request: ReplicaRequest, in searched: CommittedLog.Snapshot?, _ context: ChannelHandlerContext) {
+        do {
+            let stream = try ReplicaStream(
+                request, catalog: service.catalog, committed: service.committed, in: searched, files: service.files)
+            start(stream, request, context)
+        } catch let unread as BinlogFiles.Unread {
+            service.files.read(unread, then: suspend(context) { self.findStart(of: request, in: searched, context) })
+        } catch is ReplicaStart.Archived {
+            findArchivedStart(of: request, waitsLeft: ArchivePlaces.waitTimeout.nanoseconds / Self.placeInterval.nanoseconds, context)
+        } catch {
+            refuse(request, because: error, context)
+        }
+    }
+
+    private func findArchivedStart(of request: ReplicaRequest, waitsLeft: Int64, _ context: ChannelHandlerContext) {
+        guard let opener = service.archive else { return refuse(request, .gap, context) }
+        guard let place = service.budget.archivePlaces.take() else {
+            guard waitsLeft > 0 else { return refuse(request, .noArchivePlace, context) }
+            let resume = suspend(context) { self.findArchivedStart(of: request, waitsLeft: waitsLeft - 1, context) }
+            context.eventLoop.scheduleTask(in: Self.placeInterval) { resume() }
+            return
+        }
+        let (service, archive) = (service, ArchiveReader(opener, before: service.catalog, service.committed, holding: place))
+        cancelSearch = { [weak archive] in archive?.cancel() }
+        wait(for: request, on: service.workers.readArchive, context) {
+            do { return try ReplicaStart(request, in: archive, before: service.catalog) } catch { throw archive.failure(error) }
+        } then: { [self] found in
+            start(ReplicaStream(request, at: found, committed: service.committed, checkpoints: service.files.checkpoints), request, context)
+        }
+    }
+
+    /// Runs `work` on another thread, and then `body` on the event loop. If `work` fails, the dump is refused.
+    private func wait<Value: Sendable>(
+        for request: ReplicaRequest, on run: (@escaping DumpWorkers.Job) -> Void, _ context: ChannelHandlerContext,
+        work: @escaping @Sendable () throws -> Value, then body: @escaping (Value) -> Void
+    ) {
+        let outcome = Reloadable<Result<Value, any Error>?>(nil)
+        let resume = suspend(context) { [self] in
+            switch outcome.value {
+            case .success(let value): body(value)
+            case .failure(let error): refuse(request, because: error, context)
+            case nil: break
+            }
+        }
+        run { [channel = context.channel] in
+            if channel.isActive { outcome.set(Result(catching: work)) }
+            resume()
+        }
+    }
+
+    private func refuse(_ request: ReplicaRequest, because error: any Error, _ context: ChannelHandlerContext) {
+        if let failure = error as? DumpFailure { return refuse(request, failure, context) }
+        if let error = error as? ArchiveError ?? (error as? LogError)?.cause as? ArchiveError {
+            service.archive?.damage.note(error)
+            return refuse(request, DumpFailure(error), context)
+        }
+        service.catalog.suspect(error)
+        service.logger.error("a dump cannot begin: \(error)", metadata: client.metadata)
+        refuse(request, .unreadable, context)
+    }
+}

@@ -1,0 +1,32 @@
+import NIOCore
+import Synchronization
+
+/// Counts the dumps that read the archive. Each has a thread, and some MB of objects in memory.
+package final class ArchivePlaces: Sendable {
+    /// The right to read the archive. It is given back when it is released.
+    final class Place: Sendable {
+        private let places: ArchivePlaces
+
+        fileprivate init(_ places: ArchivePlaces) { self.places = places }
+
+        deinit { places.taken.withLock { $0 -= 1 } }
+    }
+
+    static let maxDumps = 8
+    /// How long a dump waits for a place, or for data of the store. A replica gives up after 60 seconds without a packet.
+    static let waitTimeout = TimeAmount.seconds(30)
+
+    private let taken = Mutex(0)
+
+    /// The number of dumps that read the archive now.
+    package var count: Int { taken.withLock { $0 } }
+
+    /// - Returns: nil if all places are taken.
+    func take() -> Place? {
+        taken.withLock { taken in
+            guard taken < Self.maxDumps else { return nil }
+            taken += 1
+            return Place(self)
+        }
+    }
+}

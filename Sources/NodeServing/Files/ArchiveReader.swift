@@ -1,0 +1,84 @@
+import Archive
+import Common
+import Log
+import NIOCore
+import NodeArchive
+import NodeConsensus
+import ObjectStore
+import Synchronization
+
+/// One dump's access to the archive. All calls but ``cancel()`` block on the store.
+///
+/// A dump may last for days. So each segment is opened with the settings of that moment: more is archived meanwhile, and credentials change.
+final class ArchiveReader: Sendable {
+    private struct Handle {
+        var store: (any ObjectStore)?
+        var isCancelled = false
+    }
+
+    private static let waitMilliseconds = UInt64(ArchivePlaces.waitTimeout.nanoseconds / 1_000_000)
+    private static let limits = StoreLimits(idleMilliseconds: waitMilliseconds / 2, retryMilliseconds: waitMilliseconds)
+
+    private let opener: ArchiveOpener
+    private let catalog: SegmentCatalog
+    private let committed: CommittedLog
+    private let place: ArchivePlaces.Place
+    private let handle = Mutex(Handle())
+
+    /// - Parameter place: it is kept until the reader is released.
+    init(_ opener: ArchiveOpener, before catalog: SegmentCatalog, _ committed: CommittedLog, holding place: ArchivePlaces.Place) {
+        self.opener = opener
+        self.catalog = catalog
+        self.committed = committed
+        self.place = place
+    }
+
+    /// Ends the present and all later calls, and the reads of the last segment that was opened. Any thread may call this.
+    func cancel() {
+        handle.withLock { handle in
+            handle.isCancelled = true
+            handle.store?.cancel()
+        }
+    }
+
+    /// The segments that the cluster has recorded by now.
+    ///
+    /// - Throws: ``DumpFailure/gap`` if they do not lead to the node's log any more; ``ArchiveError``.
+    func recorded() throws -> ArchiveCatalog {
+        guard let settings = catalog.earlierArchive(committed.snapshot.state) else { throw DumpFailure.gap }
+        let following = catalog.segment(beginningWith: settings.archivedBelow)?.startState
+        let recorded = try opener.catalog(settings, following: following, limits: Self.limits)
+        handle.withLock { handle in
+            handle.store = recorded.archive.store
+            if handle.isCancelled { handle.store?.cancel() }
+        }
+        return recorded
+    }
+
+    /// What the reader of the dump is told about an error from the archive. Damage is also noted for an alert.
+    func failure(_ error: any Error) -> any Error {
+        guard let error = error as? ArchiveError ?? (error as? LogError).map(ArchiveError.init(reading:)) else { return error }
+        // If the folder is not mounted at this node, all objects are missing. Other nodes may have them.
+        if error.code == .missing, let recorded = try? recorded(), (try? recorded.archive.timeline(recorded.timeline.id)) == nil {
+            return DumpFailure.archiveUnavailable("\(error)")
+        }
+        opener.damage.note(error)
+        return DumpFailure(error)
+    }
+}
+
+extension DumpFailure {
+    init(_ error: ArchiveError) { self = error.isDamage ? .archiveDamaged("\(error)") : .archiveUnavailable("\(error)") }
+}
+
+extension ArchivedSegment {
+    /// The places inside the segment at which a dump can begin, ascending.
+    var checkpoints: [DumpCheckpoint] {
+        guard let index = trailer.index else { return [] }
+        return index.marks.indices.dropFirst().compactMap { number in
+            let state = index.state(atMark: number, after: segment.startState)
+            // A dump must see a FORMAT_DESCRIPTION itself to make the PREVIOUS_GTIDS after it.
+            return state.isAfterFormat ? nil : DumpCheckpoint(state, in: segment, at: index.marks[number].place.offset)
+        }
+    }
+}
