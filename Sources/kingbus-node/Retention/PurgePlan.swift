@@ -1,3 +1,5 @@
+import NodeConsensus
+
 /// The segments that are purged, and the holders that prevent the purge of others.
 ///
 ///     let plan = PurgePlan(of: parts, purging: parts.surplus(beyondBytes: 10 << 30), holders: holders)

@@ -1,6 +1,7 @@
 import Common
 import Testing
 
+@testable import NodeConsensus
 @testable import kingbus_node
 
 @Suite struct PurgePlanTests {

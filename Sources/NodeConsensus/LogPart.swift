@@ -2,19 +2,26 @@ import Common
 import Log
 
 /// One segment of the log, as far as purging depends on it.
-struct LogPart: Hashable, Sendable {
-    var firstIndex: UInt64
-    var byteCount: UInt64
+package struct LogPart: Hashable, Sendable {
+    package var firstIndex: UInt64
+    package var byteCount: UInt64
     /// All transactions before its first event.
-    var executedBefore: GTIDSet
+    package var executedBefore: GTIDSet
     /// ``LogState/segmentBeganAt`` of the segment.
-    var beganAt: UInt64 = 0
+    package var beganAt: UInt64
+
+    package init(firstIndex: UInt64, byteCount: UInt64, executedBefore: GTIDSet, beganAt: UInt64 = 0) {
+        self.firstIndex = firstIndex
+        self.byteCount = byteCount
+        self.executedBefore = executedBefore
+        self.beganAt = beganAt
+    }
 }
 
 /// How many segments each rule allows to purge. Only whole segments at the beginning of the log are purged, and never the last one.
 extension [LogPart] {
     /// - Parameter limit: segments are purged while the log is larger than this, in bytes.
-    func surplus(beyondBytes limit: UInt64) -> Int {
+    package func surplus(beyondBytes limit: UInt64) -> Int {
         var left = reduce(0) { $0 + $1.byteCount }
         return dropLast().prefix { part in
             defer { left -= part.byteCount }
@@ -33,7 +40,7 @@ extension [LogPart] {
     ///   - now: seconds since 1970.
     ///   - fileTime: returns the time at which a segment's file was last written. It is used if the next segment has no time, because a member ran
     ///     release 0.1.0. The file may be a copy, and newer than its events. This only delays the purge, and only until a later segment expires, too.
-    func expired(olderThan age: UInt64, at now: UInt64, fileTime: (LogPart) -> UInt64?) -> Int {
+    package func expired(olderThan age: UInt64, at now: UInt64, fileTime: (LogPart) -> UInt64?) -> Int {
         var earliest: UInt64 = 0
         for (place, part) in dropLast().enumerated() {
             if part.beganAt <= now { earliest = Swift.max(earliest, part.beganAt) }
@@ -46,7 +53,7 @@ extension [LogPart] {
     }
 
     /// - Parameter set: segments are purged if all of their transactions are in this set.
-    func covered(by set: GTIDSet) -> Int {
+    package func covered(by set: GTIDSet) -> Int {
         zip(self, dropFirst()).prefix { part, next in
             next.executedBefore.subtracting(part.executedBefore).isSubset(of: set)
         }.count
@@ -54,13 +61,15 @@ extension [LogPart] {
 }
 
 extension LogPart {
-    init(_ segment: Segment) {
-        let state = segment.startState
+    package init(_ segment: Segment) { self.init(after: segment.startState, byteCount: segment.byteCount) }
+
+    /// - Parameter state: what the segment's first entry carries.
+    package init(after state: LogState, byteCount: UInt64) {
         // No event can arrive before the upstream has begun its file. An earlier time comes from a wrong clock.
         let format = try? EventHeader(decoding: state.formatDescription.span.bytes)
         let isPossible = state.segmentBeganAt >= UInt64(format?.timestamp ?? 0)
         self.init(
-            firstIndex: segment.firstIndex, byteCount: segment.byteCount, executedBefore: state.executed,
+            firstIndex: state.index + 1, byteCount: byteCount, executedBefore: state.executed,
             beganAt: isPossible ? state.segmentBeganAt : 0)
     }
 }
