@@ -113,9 +113,20 @@ package struct EventReader: ~Copyable {
     /// Skips `count` bytes of whole events that the caller has read from ``ahead``.
     package mutating func pass(ahead count: Int) throws(ToolError) {
         precondition(header == nil, "the event before has not been finished")
-        // The caller skips only events that are not in a log entry. So the file is not a segment, and has no entries to check.
+        // Either the file is not a segment and has no entries to check, or the caller verifies nothing.
         entries.isActive = false
         try pass(UInt64(count))
+    }
+
+    /// Moves from the end of an entry to a later mark of the segment. If entries are checked, that continues there.
+    ///
+    /// - Parameter number: of the mark; the number of marks for the index's end.
+    mutating func skip(toMark number: Int, of index: TimeIndex) throws(ToolError) {
+        precondition(header == nil, "the event before has not been finished")
+        let count = index.end(ofMark: number - 1).offset - offset
+        guard try input.skip(count) == count else { throw damage("the file ends before the entries that it had") }
+        guard entries.isActive, let state = entries.verifier.state else { return }
+        entries.verifier = SegmentVerifier(resumingAfter: index.state(atMark: number, after: state))
     }
 
     /// Adopts the checksum of a FORMAT_DESCRIPTION that the reader is at.

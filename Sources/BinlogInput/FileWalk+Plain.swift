@@ -23,6 +23,11 @@ extension FileWalk {
     /// has more than `maxBytes`: in these cases, its events must be read one by one, which also finds errors in them.
     package func plainTransaction(maxBytes: Int) -> PlainTransaction? {
         guard eventCount > 0, !isInTransaction, !isBehindEntry else { return nil }
+        return plainTransactionAhead(maxBytes: maxBytes)
+    }
+
+    /// As ``plainTransaction(maxBytes:)``, also inside an entry. The reader must be between two transactions.
+    func plainTransactionAhead(maxBytes: Int) -> PlainTransaction? {
         let checksum = reader.checksum
         let bytes = reader.ahead
         guard let first = bytes.event(at: 0, checksum) else { return nil }

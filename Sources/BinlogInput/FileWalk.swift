@@ -19,7 +19,11 @@ package struct FileWalk: ~Copyable {
     package var reader: EventReader
     /// Which of the file's entries may be read; nil for all.
     package var bounds: LogBounds?
-    private let progress: EntryProgress
+    let progress: EntryProgress
+    /// Nil without an index, and after its last mark.
+    var marks: RemainingMarks?
+    /// Where the next of these marks begins, in bytes. This is needed for every entry, and a test of ``marks`` would copy them.
+    var nextMarkOffset: UInt64
 
     /// The content of the last FORMAT_DESCRIPTION.
     package private(set) var description: FormatDescriptionEvent?
@@ -37,7 +41,7 @@ package struct FileWalk: ~Copyable {
     /// which would take most of the time.
     private(set) var isBehindEntry = false
     /// Bytes of the entry's events that were not read yet.
-    package private(set) var payloadLeft: UInt64 = 0
+    package internal(set) var payloadLeft: UInt64 = 0
     /// Whether all of an entry was read and the next has not begun.
     package var isAtEntryEnd: Bool { payloadLeft == 0 && isBehindEntry }
     /// Whether everything that is committed was read. The rest of the file may be an entry that is being written, or was never finished.
@@ -67,15 +71,18 @@ package struct FileWalk: ~Copyable {
 
     /// - Parameters:
     ///   - progress: shared by the files of a log.
+    ///   - timeIndex: that of the file, if it is a segment: see ``skipMarks(_:)``.
     ///   - split: the ``splitTransaction`` of the file before.
     package init(
-        reader: consuming EventReader, bounds: LogBounds?, progress: EntryProgress = EntryProgress(),
+        reader: consuming EventReader, bounds: LogBounds?, progress: EntryProgress = EntryProgress(), timeIndex: TimeIndex? = nil,
         continuing split: SplitTransaction? = nil
     ) {
         let path = reader.path
         self.reader = reader
         self.bounds = bounds
         self.progress = progress
+        marks = timeIndex.map { RemainingMarks(index: $0) }
+        nextMarkOffset = timeIndex?.marks.first?.place.offset ?? .max
         guard let split else { return }
         boundary = split.boundary
         relay = split.relay

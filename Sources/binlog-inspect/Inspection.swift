@@ -178,7 +178,7 @@ struct Inspection: ~Copyable {
         var input = try file.open()
         input.meter = options.meter
         let reader = try EventReader(input, verifier: check?.verifier, isSegment: file.bounds != nil)
-        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress, continuing: split)
+        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress, timeIndex: file.timeIndex, continuing: split)
         defer { check?.end(walk.reader) }
         if split == nil {
             writer.isOpen = false
@@ -214,7 +214,12 @@ struct Inspection: ~Copyable {
     /// - Returns: Whether the file was read to its end.
     private mutating func read(_ walk: inout FileWalk, _ file: InputFile, _ part: Part) throws(ToolError) -> Bool {
         let readsWholeTransactions = !file.isFollowed && file.bounds == nil && part.stop == nil && !options.verify
+        let skips = !options.filter.wantsOthers && part.stop == nil && !options.verify
         while true {
+            if skips, !walk.isInTransaction, walk.reader.offset >= part.start {
+                try walk.skipPlainTransactions(notSelectedBy: options.filter, &matches)
+                try walk.skipMarks { matches.takeUnselected($0) }
+            }
             if file.isFollowed, walk.reader.isIdle {
                 flush()
                 if writer.isDone { return false }

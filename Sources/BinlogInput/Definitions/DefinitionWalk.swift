@@ -163,30 +163,35 @@ package struct DefinitionWalk {
 
     private mutating func readDirectory(_ path: String) {
         guard let (log, bounds) = try? LogBounds.read(path) else { return }
-        for segment in log.segments where segment.firstIndex <= bounds.visible { readFile(segment.path, within: bounds) }
+        for (place, segment) in log.segments.enumerated() where segment.firstIndex <= bounds.visible {
+            readFile(segment.path, within: bounds, timeIndex: log.timeIndexFiles.index(before: log.segments.dropFirst(place + 1).first))
+        }
     }
 
     // MARK: - A file
 
-    private mutating func readFile(_ path: String, reading copy: String? = nil, within bounds: LogBounds? = nil, isInput: Bool = true) {
+    private mutating func readFile(
+        _ path: String, reading copy: String? = nil, within bounds: LogBounds? = nil, timeIndex: TimeIndex? = nil, isInput: Bool = true
+    ) {
         guard done.insert(InputName.normal(path)).inserted else { return }
         log.begin(path)
         nextFile = nil
-        do throws(ToolError) { try read(copy ?? path, within: bounds) } catch {
+        do throws(ToolError) { try read(copy ?? path, within: bounds, timeIndex) } catch {
             nextFile = nil
             if !isInput { reportGap("\(error)") }
         }
     }
 
-    private mutating func read(_ path: String, within bounds: LogBounds?) throws(ToolError) {
+    private mutating func read(_ path: String, within bounds: LogBounds?, _ timeIndex: TimeIndex?) throws(ToolError) {
         var input = try ByteInput(path: path, expands: true)
         input.meter = meter
-        var walk = FileWalk(reader: try EventReader(input), bounds: bounds)
+        var walk = FileWalk(reader: try EventReader(input), bounds: bounds, timeIndex: timeIndex)
         while !walk.isAtCommittedEnd, let header = try walk.reader.next() {
             do throws(CodecError) {
                 guard try take(header, &walk) else { return }
             } catch { throw walk.reader.damage(error.reason) }
             try walk.reader.finish(verifying: false)
+            try walk.skipMarks { _ in !log.history.awaitsRows }
         }
     }
 

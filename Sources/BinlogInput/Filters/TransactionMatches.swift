@@ -32,15 +32,40 @@ package struct TransactionMatches {
         hasSelected = hasSelected || isSelected
         // A selected transaction matches the server and the times.
         guard !hasSelected else { return }
-        let server = transaction.header.serverID
+        take(server: transaction.header.serverID)
+        take(time: transaction.commitTime)
+    }
+
+    /// Takes all transactions of an ordinary mark, if the mark shows that none is selected, and all that the notes need to know.
+    ///
+    /// - Returns: false if the transactions must be read.
+    package mutating func takeUnselected(_ mark: TimeIndex.Mark) -> Bool {
+        guard let times = mark.times else { return true }
+        if mark.mayHave(since: filter.since, until: filter.until) {
+            // If only some of the times fit, it is not known whether a transaction has such a time.
+            guard filter.wants(committedAt: times.lowerBound), filter.wants(committedAt: times.upperBound),
+                filter.included?.intersection(mark.gtids).isEmpty == true
+            else { return false }
+        }
+        if namesGTIDs { gtids.formUnion(mark.gtids) }
+        for server in mark.serverIDs { take(server: server) }
+        take(time: times.lowerBound)
+        take(time: times.upperBound)
+        return true
+    }
+
+    private mutating func take(server: UInt32) {
         if filter.wants(serverID: server) {
             hasServer = true
         } else if servers.count < Self.maxListedServers, !servers.contains(server) {
             servers.append(server)
         }
-        hasTime = hasTime || filter.wants(committedAt: transaction.commitTime)
-        earliest = min(earliest, transaction.commitTime)
-        latest = max(latest, transaction.commitTime)
+    }
+
+    private mutating func take(time: UInt64) {
+        hasTime = hasTime || filter.wants(committedAt: time)
+        earliest = min(earliest, time)
+        latest = max(latest, time)
     }
 
     /// Notes for the user after everything was read.

@@ -45,6 +45,8 @@ package struct InputFile {
     package let argument: String
     /// Which entries may be read; nil for all.
     package var bounds: LogBounds?
+    /// The index of a closed segment; nil if there is none, or if the selection cannot use one.
+    package var timeIndex: TimeIndex?
     /// Whether the file is a segment outside of its data directory. Then only the file itself shows which entries are committed.
     package var isSingleSegment = false
     /// Waits for the next entries of a data directory; nil if the directory is not followed.
@@ -133,7 +135,7 @@ package final class InputFiles {
     package func next() throws(ToolError) -> InputFile? {
         switch source {
         case .server(let binlog, let url): return try nextFile(of: binlog, url)
-        case .log(let series): return try series.next().map { file($0, series.bounds) }
+        case .log(let series): return try series.next().map { file($0, series.bounds, series.log.timeIndexFiles, before: series.following) }
         case .growingLog(let growth): return try nextSegment(of: growth)
         case .file(nil): return nil
         case .file(let path?): return try nextFile(path)
@@ -208,7 +210,7 @@ package final class InputFiles {
             guard let later, later.firstIndex <= growth.bounds.visible,
                 progress.skip(segment, SegmentBase(of: segment.path), before: later, without: wanted)
             else {
-                var file = file(segment, growth.bounds)
+                var file = file(segment, growth.bounds, growth.timeIndexFiles, before: later)
                 file.growth = growth
                 return file
             }
@@ -217,9 +219,13 @@ package final class InputFiles {
         throw growth.loss(of: progress.last + 1)
     }
 
-    private func file(_ segment: StoredLog.SegmentFile, _ bounds: LogBounds) -> InputFile {
+    /// - Parameter next: the segment after it; nil for the last one.
+    private func file(_ segment: StoredLog.SegmentFile, _ bounds: LogBounds, _ indexes: TimeIndexFiles, before next: StoredLog.SegmentFile?)
+        -> InputFile
+    {
         var file = InputFile(segment.path, .segment, progress)
         file.bounds = bounds
+        if !options.selection.wantsOthers { file.timeIndex = indexes.index(before: next) }
         return file
     }
 

@@ -38,6 +38,9 @@ final class SegmentSeries {
         return nil
     }
 
+    /// The segment after the one that ``next()`` has returned; nil if that is the last one.
+    var following: StoredLog.SegmentFile? { log.segments.dropFirst(place).first }
+
     /// Moves to the next segment with entries that are shown, and checks that no file is missing before it.
     private func advance() throws(ToolError) -> StoredLog.SegmentFile? {
         while place < log.segments.count {

@@ -170,7 +170,10 @@ public struct EntryScan: ~Copyable {
         let offset = place.offset
         let left = byteCount > offset ? byteCount - offset : 0
         if offset >= start, offset + min(UInt64(wanted), left) <= start + UInt64(count) { return Int(start + UInt64(count) - offset) }
-        let readBytes = Int(min(UInt64(isLost ? Self.searchBytes : Self.readBytes), left))
+        // Among small entries, one large read is cheaper than many small ones.
+        let isDense = offset >= start && offset < start + UInt64(count + Self.readBytes)
+        let readBytes = Int(
+            min(UInt64(isLost ? Self.searchBytes : isDense ? max(Self.readBytes, 2 * count) : Self.readBytes), UInt64(buffer.count), left))
         start = offset
         count = 0
         count = try file.readFully(at: offset, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<readBytes]))

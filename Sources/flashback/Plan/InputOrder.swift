@@ -81,6 +81,12 @@ struct InputOrder {
         }
     }
 
+    /// Notes transactions that are not in ``seen``.
+    mutating func take(new gtids: GTIDSet) {
+        current.hasGTIDs = true
+        seen.formUnion(gtids)
+    }
+
     /// Compares the GTIDs that were executed before the current file with those in the inputs before it.
     ///
     /// - Parameter isRelayLog: whether the set has the GTIDs that a replica has received. A replica may forget these.

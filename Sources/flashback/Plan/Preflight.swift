@@ -98,7 +98,8 @@ struct Preflight: ~Copyable {
         // The bytes of a copy were counted when it was made.
         bytes.meter = file.isCopy ? nil : meter
         let reader = try EventReader(bytes, verifier: SegmentVerifier(), isSegment: file.bounds != nil)
-        var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress, continuing: split?.transaction)
+        var walk = FileWalk(
+            reader: reader, bounds: file.bounds, progress: file.progress, timeIndex: file.timeIndex, continuing: split?.transaction)
         let place = options.schema?.place(of: path) ?? planner.definitions.begin(path)
         let input = PlannedInput(path: path, file: file.take(), place: place)
         planner.enter(input, isInside: split != nil)
@@ -130,7 +131,10 @@ struct Preflight: ~Copyable {
     private mutating func readEvents(_ walk: inout FileWalk, _ input: PlannedInput) throws(ToolError) -> Bool {
         var isBeforeStart = start > 0
         while !walk.isAtCommittedEnd {
-            if !isBeforeStart { try takePlain(&walk, input) }
+            if !isBeforeStart {
+                try takePlain(&walk, input)
+                try walk.skipMarks { takeUnselected($0) }
+            }
             guard let header = try walk.reader.next() else { return true }
             if isBeforeStart { isBeforeStart = try !isAtStart(walk, input.path) }
             do throws(CodecError) {
@@ -154,6 +158,19 @@ struct Preflight: ~Copyable {
             if walk.isAtEntryEnd { walk.noteEntryEnd() }
         }
         return false
+    }
+
+    /// Takes the transactions of an ordinary mark without reading them, if they are kept and nothing depends on them.
+    ///
+    /// - Returns: false if they must be read.
+    private mutating func takeUnselected(_ mark: TimeIndex.Mark) -> Bool {
+        // After the first change that is undone, each later one may be a conflict. A rewind looks into compressed transactions that are kept.
+        // Entries without transactions are read, because a block of the plan may continue after them.
+        guard planner.undone.isEmpty, !options.rewinds, !options.mustBeTail, mark.times != nil,
+            order.seen.intersection(mark.gtids).isEmpty, matches.takeUnselected(mark)
+        else { return false }
+        order.take(new: mark.gtids)
+        return true
     }
 
     /// Whether the reader is at or after `--start-position`.

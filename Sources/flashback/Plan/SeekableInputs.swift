@@ -1,4 +1,5 @@
 import BinlogInput
+import Common
 import Glibc
 import ToolArguments
 
@@ -11,6 +12,7 @@ final class SeekableInput {
     /// Whether the file is a segment outside of its data directory. Only the file itself shows then which of its entries are committed.
     let isSingleSegment: Bool
     let bounds: LogBounds?
+    let timeIndex: TimeIndex?
     let progress: EntryProgress
     private var file: SeekableFile?
 
@@ -29,6 +31,7 @@ final class SeekableInput {
         self.readPath = readPath
         isSingleSegment = input.isSingleSegment
         bounds = input.bounds
+        timeIndex = input.timeIndex
         progress = input.progress
         self.file = consume file
     }
