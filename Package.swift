@@ -48,6 +48,7 @@ let package = Package(
         .target(name: "Raft", swiftSettings: settings),
         .target(name: "Log", dependencies: ["Common"], swiftSettings: settings),
         .target(name: "ObjectStore", dependencies: ["Common"], swiftSettings: settings),
+        .target(name: "Archive", dependencies: ["CLibcrypto", "CZstd", "Common", "Log", "ObjectStore"], swiftSettings: settings),
         .target(
             name: "MySQLClient",
             dependencies: [

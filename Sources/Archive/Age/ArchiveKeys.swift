@@ -1,0 +1,84 @@
+import Common
+
+/// The keys of an archive, from files of `age-keygen`. The first one encrypts, and all decrypt. Without keys, objects are not encrypted.
+///
+///     let keys = try ArchiveKeys(keyFile: bytes).keeping(older)
+package struct ArchiveKeys: Equatable, Sendable {
+    /// A key file is not usable. The reason never contains the file's text.
+    package struct Problem: Error, Hashable, Sendable, CustomStringConvertible {
+        /// As a phrase without a full stop.
+        package let description: String
+    }
+
+    struct Key: Equatable, Sendable {
+        let secret: SecretBytes
+        let publicKey: [UInt8]
+    }
+
+    package static let maxCount = 16
+    /// The longest key file that is read, in bytes.
+    package static let maxFileBytes = 64 << 10
+    package static let none = ArchiveKeys(keys: [])
+    private static let secretPrefix = "age-secret-key-"
+
+    let keys: [Key]
+
+    private init(keys: [Key]) { self.keys = keys }
+
+    private init(distinct keys: [Key]) throws(Problem) {
+        self.keys = keys.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+        guard self.keys.count <= Self.maxCount else {
+            throw Problem(description: "an archive can have at most \(Self.maxCount) keys, and these are \(self.keys.count)")
+        }
+    }
+
+    /// Reads one key a line. Empty lines and comments are skipped. The file may have been saved on Windows.
+    ///
+    /// - Throws: ``Problem`` if there is no key, a line is not a key, or there are more than ``maxCount``.
+    package init(keyFile bytes: some RandomAccessCollection<UInt8>) throws(Problem) {
+        guard bytes.count <= Self.maxFileBytes else { throw Problem(description: "the file is too long for a key file of age-keygen") }
+        let text = SavedText.utf8(bytes)
+        let lineEnd = text.contains(UInt8(ascii: "\n")) ? UInt8(ascii: "\n") : UInt8(ascii: "\r")
+        var keys: [Key] = []
+        for (number, line) in text.split(separator: lineEnd, omittingEmptySubsequences: false).enumerated() {
+            // Files that were joined have byte-order marks inside, and text that was pasted has spaces of all kinds.
+            let word = line.prefix { $0 != UInt8(ascii: "#") }.filter { $0 > UInt8(ascii: " ") && $0 < 0x7f }
+            if word.isEmpty { continue }
+            guard let secret = Bech32.decode(word, prefix: Self.secretPrefix).map({ SecretBytes($0) }), secret.count == X25519.byteCount
+            else {
+                throw Problem(description: "line \(number + 1) \(Self.misfit(word))")
+            }
+            keys.append(Key(secret: secret, publicKey: X25519.publicKey(of: secret)))
+        }
+        guard !keys.isEmpty else { throw Problem(description: "the file has no key; make one with age-keygen") }
+        try self.init(distinct: keys)
+    }
+
+    /// What a line is that is not a key.
+    private static func misfit(_ word: some Sequence<UInt8>) -> String {
+        func begins(_ prefixes: String...) -> Bool { prefixes.contains { word.starts(with: $0.utf8) } }
+        if begins("age1", "Publickey:") {
+            return "is a public key; the archive also needs to decrypt, so give the file that age-keygen wrote"
+        }
+        if begins("age-encryption.org", "-----BEGINAGE") { return "begins an encrypted file; decrypt the key file with age -d first" }
+        if begins("AGE-SECRET-KEY-1") { return "is a key with a wrong checksum: a character is missing or was changed" }
+        if begins("AGE-", "-----BEGIN", "ssh-") { return "is a kind of key that is not supported; only AGE-SECRET-KEY-1… is" }
+        return "is not a key of age-keygen, which begins with AGE-SECRET-KEY-1"
+    }
+
+    package var isEmpty: Bool { keys.isEmpty }
+
+    /// The public keys, such as `age1…`. They are not secret.
+    package var recipients: [String] { keys.map { String(decoding: Bech32.encode($0.publicKey, prefix: "age"), as: UTF8.self) } }
+
+    /// The keys as a file that `age` and ``init(keyFile:)`` read.
+    package var keyFile: SecretBytes {
+        let lines = keys.map { key in key.secret.withBytes { Bech32.encode($0, prefix: Self.secretPrefix) } + [UInt8(ascii: "\n")] }
+        return SecretBytes(lines.joined().map { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) ? $0 ^ 0x20 : $0 })
+    }
+
+    /// These keys, and then those that earlier objects need.
+    ///
+    /// - Throws: ``Problem`` if they are more than ``maxCount``.
+    package func keeping(_ older: ArchiveKeys) throws(Problem) -> ArchiveKeys { try ArchiveKeys(distinct: keys + older.keys) }
+}

@@ -1,0 +1,104 @@
+import Common
+import Log
+
+extension ArchiveCatalog {
+    /// The most names that a bisection holds.
+    private static let bisectedNames = 999
+
+    /// Finds the last segment whose start state meets a condition, by bisection. Each step reads one trailer.
+    ///
+    /// - Parameter isEarlyEnough: true for the states up to some place of the log, and false after it.
+    /// - Returns: nil if there is no segment, or even the first one begins too late. If the result's `end` is early enough, too, it is the last
+    ///   segment, and the place is after the catalog.
+    /// - Throws: ``ArchiveError`` if the segment that is needed is missing or damaged. Damage in other segments usually does not matter.
+    package func lastSegment(whereStart isEarlyEnough: (LogState) -> Bool) throws(ArchiveError) -> ArchivedSegment? {
+        do {
+            // Old objects may be in a storage class that cannot be read, so the search first goes on after such an object.
+            return try lastSegment(whereStart: isEarlyEnough, passingUnreadable: true)
+        } catch {
+            guard error.isDamage else { throw error }
+            return try lastSegment(whereStart: isEarlyEnough, passingUnreadable: false)
+        }
+    }
+
+    private func lastSegment(whereStart isEarlyEnough: (LogState) -> Bool, passingUnreadable: Bool) throws(ArchiveError) -> ArchivedSegment?
+    {
+        let (passed, failed) = try bisect { name throws(ArchiveError) in
+            do throws(ArchiveError) { return isEarlyEnough(try archive.trailer(of: name).contents.end) } catch {
+                guard error.isDamage else { throw error }
+                return passingUnreadable
+            }
+        }
+        do throws(ArchiveError) {
+            // The last steps follow the chain, because a name alone may be of another history.
+            guard var current = if let passed { try segment(beginningWith: passed.firstIndex) } else { try firstSegment() },
+                isEarlyEnough(current.segment.startState)
+            else { return nil }
+            while isEarlyEnough(current.end), let next = try segment(after: current.end) { current = next }
+            return current
+        } catch {
+            // The damage may be before the place.
+            guard error.isDamage, let failed else { throw error }
+            let later = try segment(beginningWith: failed.firstIndex)
+            guard isEarlyEnough(later.segment.startState), !isEarlyEnough(later.end) else { throw error }
+            return later
+        }
+    }
+
+    /// Finds the first segment, in the order of the log, that may have a transaction with a commit time of `time` or later. It reads names, and
+    /// opens only that segment. The times in names are rounded up, so the segment's transactions may all be up to a second too early.
+    ///
+    /// - Parameters:
+    ///   - time: microseconds since 1970.
+    ///   - index: the first index of the segment that the search begins with.
+    /// - Throws: ``ArchiveError``: `missing` if the segment before the result is missing, or the last recorded one, because it may be the right one.
+    package func firstSegment(reaching time: UInt64, from index: UInt64 = 0) throws(ArchiveError) -> ArchivedSegment? {
+        var (skipped, found): (SegmentName?, SegmentName?) = (nil, nil)
+        try forEach(from: index) { object in
+            if let seconds = object.name.seconds, seconds.upperBound * 1_000_000 >= time {
+                found = object.name
+            } else {
+                skipped = object.name
+            }
+            return found == nil
+        }
+        // The first index of the first segment that is expected, if it is known.
+        let first = index > indexes.lowerBound || isRecorded ? max(index, indexes.lowerBound) : nil
+        guard let found else {
+            guard isRecorded, let first, first < indexes.upperBound else { return nil }
+            guard let skipped else { throw missing(first) }
+            // This throws if the last segments are missing.
+            return try segment(after: try segment(beginningWith: skipped.firstIndex).end)
+        }
+        let segment = try segment(beginningWith: found.firstIndex)
+        let before = segment.segment.startState.segment.firstIndex
+        if let expected = skipped.map({ $0.firstIndex + 1 }) ?? first, before >= expected { throw missing(before) }
+        return segment
+    }
+
+    /// The name of the newest segment; nil if there is none.
+    package func lastName() throws(ArchiveError) -> SegmentName? { try bisect { _ in true }.passed }
+
+    /// Finds the last name that passes a test and the first one that fails it. The range of indexes is halved until its names fit into a page.
+    private func bisect(
+        _ passes: (SegmentName) throws(ArchiveError) -> Bool
+    ) throws(ArchiveError) -> (passed: SegmentName?, failed: SegmentName?) {
+        var (passed, failed): (SegmentName?, SegmentName?) = (nil, nil)
+        var (low, high) = (indexes.lowerBound, indexes.upperBound)
+        var page = try list(limit: Self.bisectedNames).map(\.name)
+        while page.count >= Self.bisectedNames, let last = page.last {
+            // If the end is not known, the steps grow with the indexes that were seen.
+            let middle = low + min((high - low) / 2, last.firstIndex)
+            let name = try list(middle..<high, limit: 1).first?.name
+            if let name, try passes(name) {
+                (passed, low) = (name, name.firstIndex + 1)
+                page = try list(low..<high, limit: Self.bisectedNames).map(\.name)
+            } else {
+                (failed, high) = (name ?? failed, middle)
+                page.removeAll { $0.firstIndex >= high }
+            }
+        }
+        let position = try page.firstPosition { name throws(ArchiveError) in try !passes(name) }
+        return (position > 0 ? page[position - 1] : passed, position < page.count ? page[position] : failed)
+    }
+}

@@ -1,0 +1,177 @@
+import Common
+import Log
+
+/// The closed segments of one history: those of a timeline and of its ancestors. The sorted names in the store are the catalog, so this type
+/// keeps nothing, and its memory does not depend on the number of segments.
+///
+///     var next = try catalog.lastSegment { $0.executed.isSubset(of: replicaHas) }
+///     while let current = next {
+///         read(current.segment)
+///         next = try catalog.segment(after: current.end)
+///     }
+///
+/// A reader enters a segment only if it continues the chain, so a missing object or one of another history is never passed. All calls block.
+package struct ArchiveCatalog: Sendable {
+    /// So many later segments are followed to decide between two objects with the same first index.
+    private static let maxBranchLength = 16
+
+    package let archive: ArchiveStore
+    /// The timelines, oldest first. Each is read up to the beginning of the next one.
+    package let lineage: [Timeline.Start]
+    /// The first indexes of the segments that count.
+    package let indexes: Range<UInt64>
+    /// Whether the cluster has recorded that ``indexes`` are all there. Otherwise the catalog is what the store has.
+    let isRecorded: Bool
+    /// The state that the first segment after the recorded ones begins with, if the caller has it. It decides between two last segments.
+    package var following: LogState?
+
+    /// Everything that the store has of a timeline and its ancestors.
+    package init(_ archive: ArchiveStore, timeline: Timeline) {
+        self.init(archive, lineage: timeline.lineage, indexes: 0 ..< .max, isRecorded: false)
+    }
+
+    /// The segments that a cluster has recorded.
+    ///
+    /// - Throws: ``ArchiveError``: `newerFormat` if the id of a timeline has an unknown form.
+    package init(_ archive: ArchiveStore, settings: ArchiveSettings) throws(ArchiveError) {
+        let lineage = try settings.timelines.map { timeline throws(ArchiveError) in
+            guard let id = TimelineID(timeline.id) else {
+                throw .newerFormat(settings.url, "the timeline \(timeline.id) has an unknown form")
+            }
+            return Timeline.Start(id: id, firstIndex: timeline.firstIndex)
+        }
+        self.init(archive, lineage: lineage, indexes: settings.floor..<settings.archivedBelow, isRecorded: true)
+    }
+
+    /// - Parameter lineage: not empty.
+    init(_ archive: ArchiveStore, lineage: [Timeline.Start], indexes: Range<UInt64>, isRecorded: Bool) {
+        self.archive = archive
+        self.lineage = lineage
+        self.indexes = indexes
+        self.isRecorded = isRecorded
+    }
+
+    /// The newest timeline.
+    package var timeline: Timeline.Start { lineage[lineage.count - 1] }
+
+    /// A page of the segments whose first indexes are in `range`, ascending. The next page begins after the last one's first index.
+    ///
+    /// - Parameter limit: see ``ArchiveStore/list(_:in:_:limit:)``.
+    package func list(_ range: Range<UInt64> = 0 ..< .max, limit: Int = 999) throws(ArchiveError) -> [ListedObject<SegmentName>] {
+        var objects: [ListedObject<SegmentName>] = []
+        for (timeline, end) in zip(lineage, lineage.dropFirst().map(\.firstIndex) + [.max]) where objects.count < limit {
+            let own = (min(timeline.firstIndex, end)..<end).clamped(to: indexes).clamped(to: range)
+            objects += try archive.list(SegmentName.self, in: timeline.id, own, limit: limit - objects.count)
+        }
+        return objects
+    }
+
+    /// Calls `body` for the segments from a first index on, until it returns false.
+    package func forEach(from index: UInt64 = 0, _ body: (ListedObject<SegmentName>) throws(ArchiveError) -> Bool) throws(ArchiveError) {
+        var page = try list(index ..< .max)
+        while let last = page.last {
+            for object in page { guard try body(object) else { return } }
+            page = try list(last.name.firstIndex + 1 ..< .max)
+        }
+    }
+
+    /// The oldest segment; nil if there is none.
+    package func firstSegment() throws(ArchiveError) -> ArchivedSegment? {
+        guard let first = isRecorded ? indexes.first : try list(limit: 1).first?.name.firstIndex else { return nil }
+        return try segment(beginningWith: first)
+    }
+
+    /// The segment with this first index.
+    ///
+    /// - Throws: ``ArchiveError``: `missing` if there is none.
+    package func segment(beginningWith index: UInt64) throws(ArchiveError) -> ArchivedSegment {
+        guard let segment = try choose(from: try names(at: index), after: nil) else { throw missing(index) }
+        return segment
+    }
+
+    /// The name of the object with these contents, for a repair.
+    ///
+    /// - Throws: ``ArchiveError``: `missing` if there is none.
+    package func name(of contents: ClosedSegment) throws(ArchiveError) -> SegmentName {
+        let chain = ShortChain(contents.end.chain)
+        guard let name = try names(at: contents.firstIndex).first(where: { $0.chain == chain }) else { throw missing(contents.firstIndex) }
+        return name
+    }
+
+    /// The segment that continues a log.
+    ///
+    /// - Parameter end: the state after the last entry of a segment.
+    /// - Returns: nil if the catalog ends there.
+    /// - Throws: ``ArchiveError``: `missing` if the catalog goes on, and no segment continues the chain.
+    package func segment(after end: LogState) throws(ArchiveError) -> ArchivedSegment? {
+        let index = end.index + 1
+        guard index < indexes.upperBound else { return nil }
+        let later = try list(index ..< .max, limit: 1).map(\.name)
+        if later.isEmpty, indexes.upperBound == .max, index >= timeline.firstIndex { return nil }
+        guard let segment = try choose(from: later.filter { $0.firstIndex == index }, after: end) else { throw missing(index) }
+        return segment
+    }
+
+    func names(at index: UInt64) throws(ArchiveError) -> [SegmentName] {
+        index < .max ? try list(index..<index + 1, limit: 1).map(\.name) : []
+    }
+
+    func missing(_ index: UInt64) -> ArchiveError {
+        let timeline = lineage.last { $0.firstIndex <= index } ?? lineage[0]
+        let key = SegmentName.key(before: index, in: timeline.id)
+        return ArchiveError(.missing, archive.location(of: key), "the archive does not have the segment that begins with entry \(index)")
+    }
+
+    // MARK: - Objects with the same first index
+
+    /// Opens the object that continues `previous`. If two histories have parted inside the segment, it is the one that goes on longer.
+    private func choose(from names: [SegmentName], after previous: LogState?) throws(ArchiveError) -> ArchivedSegment? {
+        if names.count == 1 {
+            let segment = try archive.open(names[0])
+            return previous.map(segment.segment.continues) ?? true ? segment : nil
+        }
+        var best: (segment: ArchivedSegment, length: Int)?
+        var problem: ArchiveError?
+        var isTie = false
+        for name in names where name.chain != best?.segment.name.chain {
+            do {
+                let segment = try archive.open(name)
+                guard previous.map(segment.segment.continues) ?? true else { continue }
+                let length = try branchLength(after: segment.end, limit: Self.maxBranchLength)
+                if length == best?.length { isTie = true }
+                if length > best?.length ?? -1 { (best, isTie) = ((segment, length), false) }
+            } catch {
+                guard error.isDamage else { throw error }
+                problem = error
+            }
+        }
+        // An object that cannot be read may be the right one, unless it is a copy or the log goes on after another one.
+        if let problem, best?.length ?? 0 == 0, best == nil || names.contains(where: { $0.chain != best?.segment.name.chain }) {
+            throw problem
+        }
+        if let best, isTie {
+            throw ArchiveError(
+                .ambiguous, best.segment.file.path, "two clusters have each stored this segment; delete the object of the wrong one")
+        }
+        return best?.segment
+    }
+
+    /// How many closed segments continue a log, up to `limit`. A log that reaches the end of the recorded segments has them all.
+    private func branchLength(after end: LogState, limit: Int) throws(ArchiveError) -> Int {
+        let index = end.index + 1
+        if isRecorded, index >= indexes.upperBound {
+            return index == indexes.upperBound && following?.chain ?? end.chain == end.chain ? limit : 0
+        }
+        var longest = 0
+        for name in limit > 0 ? try names(at: index) : [] {
+            let next = try archive.open(name)
+            if next.segment.continues(end) { longest = max(longest, 1 + (try branchLength(after: next.end, limit: limit - 1))) }
+        }
+        return longest
+    }
+}
+
+extension Segment {
+    /// Whether the segment begins where a log ends that has this state.
+    package func continues(_ end: LogState) -> Bool { startState.index == end.index && startState.chain == end.chain }
+}

@@ -1,0 +1,82 @@
+import Common
+import FoundationEssentials
+
+/// The contents of `timeline.json`, which is written before a timeline's other objects and never changed.
+///
+///     {"ancestors":[{"first_index":1,"id":"20261225T213000Z-3fa9c1d2"}],"cluster_id":"…","first_index":4711,"format":1}
+package struct Timeline: Hashable, Sendable {
+    /// A timeline, and the first segment that is read from it.
+    package struct Start: Hashable, Sendable {
+        package let id: TimelineID
+        package let firstIndex: UInt64
+
+        package init(id: TimelineID, firstIndex: UInt64) {
+            self.id = id
+            self.firstIndex = firstIndex
+        }
+    }
+
+    /// The longest file that is read. One with 64 ancestors has 5 KB.
+    static let maxFileBytes = 64 << 10
+    private static let format = 1
+
+    package let id: TimelineID
+    package let clusterID: SourceID
+    /// The first segment that is written into this timeline.
+    package let firstIndex: UInt64
+    /// The timelines with the earlier segments, oldest first. Each ends where the next one begins.
+    package let ancestors: [Start]
+
+    package init(id: TimelineID, clusterID: SourceID, firstIndex: UInt64, ancestors: [Start]) {
+        self.id = id
+        self.clusterID = clusterID
+        self.firstIndex = firstIndex
+        self.ancestors = ancestors
+    }
+
+    /// The ancestors, and then this timeline.
+    package var lineage: [Start] { ancestors + [Start(id: id, firstIndex: firstIndex)] }
+
+    private struct Fields: Decodable {
+        struct Ancestor: Decodable {
+            let id: String
+            let firstIndex: UInt64
+        }
+
+        let format: Int
+        let clusterId: String
+        let firstIndex: UInt64
+        let ancestors: [Ancestor]
+    }
+
+    private struct Format: Decodable { let format: Int }
+
+    /// - Throws: ``ArchiveError``: `damaged`, or `newerFormat`.
+    package init(id: TimelineID, json: [UInt8]) throws(ArchiveError) {
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        let invalid = ArchiveError(.damaged, id.fileKey, "the file is not the description of a timeline")
+        guard json.count <= Self.maxFileBytes, let format = try? decoder.decode(Format.self, from: Data(json)).format else { throw invalid }
+        guard format <= Self.format else { throw ArchiveError.newerFormat(id.fileKey, "the timeline has format \(format)") }
+        guard format == Self.format, let fields = try? decoder.decode(Fields.self, from: Data(json)),
+            let clusterID = try? SourceID(parsing: fields.clusterId)
+        else { throw invalid }
+        var ancestors: [Start] = []
+        for ancestor in fields.ancestors {
+            guard let id = TimelineID(ancestor.id) else { throw invalid }
+            ancestors.append(Start(id: id, firstIndex: ancestor.firstIndex))
+        }
+        self.init(id: id, clusterID: clusterID, firstIndex: fields.firstIndex, ancestors: ancestors)
+        let lineage = lineage
+        guard Set(lineage.map(\.id)).count == lineage.count,
+            zip(lineage, lineage.dropFirst()).allSatisfy({ $0.firstIndex <= $1.firstIndex })
+        else { throw invalid }
+    }
+
+    /// The file's bytes. The same timeline always gives the same bytes, so two leaders may both write it.
+    package var json: [UInt8] {
+        let ancestors = ancestors.map { #"{"first_index":\#($0.firstIndex),"id":"\#($0.id)"}"# }.joined(separator: ",")
+        let text = #"{"ancestors":[\#(ancestors)],"cluster_id":"\#(clusterID)","first_index":\#(firstIndex),"format":\#(Self.format)}"#
+        return Array("\(text)\n".utf8)
+    }
+}
