@@ -47,7 +47,18 @@ let package = Package(
         .target(name: "KingbusBinlog", dependencies: ["Common"], swiftSettings: settings),
         .target(name: "Raft", swiftSettings: settings),
         .target(name: "Log", dependencies: ["Common"], swiftSettings: settings),
-        .target(name: "ObjectStore", dependencies: ["Common"], swiftSettings: settings),
+        .target(
+            name: "ObjectStore",
+            dependencies: [
+                "CLibcrypto", "Common", "MySQLClient",
+                .product(name: "AsyncHTTPClient", package: "async-http-client"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: settings
+        ),
         .target(
             name: "MySQLClient",
             dependencies: [
@@ -231,7 +242,7 @@ let package = Package(
             swiftSettings: settings
         ),
         .testTarget(name: "MySQLClientTests", dependencies: ["Common", "MySQLClient", "TestSupport"], swiftSettings: settings),
-        .target(name: "TestSupport", dependencies: ["Common", "Log"], path: "Tests/TestSupport", swiftSettings: settings),
+        .target(name: "TestSupport", dependencies: ["Common", "Log", "ObjectStore"], path: "Tests/TestSupport", swiftSettings: settings),
         .testTarget(
             name: "InspectTests",
             dependencies: [

@@ -5,7 +5,7 @@ extension StoreURL {
     package func open(_ options: StoreOptions) throws(StoreError) -> any ObjectStore {
         switch place {
         case .folder(let path): return FolderStore(url: self, root: path, options: options)
-        case .s3: throw StoreError(.invalidSetting, "this build cannot reach S3")
+        case .s3(let location): return try S3Store(url: self, location: location, options: options)
         }
     }
 }

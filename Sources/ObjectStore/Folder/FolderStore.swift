@@ -72,7 +72,7 @@ final class FolderStore: ObjectStore {
         }
         // A call cannot be repeated while it hangs, so it gets the time of all attempts.
         let time = max(options.limits.idleMilliseconds, options.limits.retryMilliseconds)
-        let promise = Promise<Value>(cancellation, timeout: (.inMilliseconds(time), silence))
+        let promise = Promise<Value>(cancellation, timeout: (time, silence))
         WorkerThread { [running, requests = options.requests] in
             let result = Result(catching: body)
             running.value.subtract(1, ordering: .relaxed)

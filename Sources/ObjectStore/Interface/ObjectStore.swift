@@ -149,7 +149,7 @@ package struct ObjectListing: Hashable, Sendable {
     }
 
     package var objects: [Object]
-    /// Each ends with a slash, and contains an object.
+    /// Each ends with a slash. Some servers still list a folder for a while after its last object was deleted.
     package var folders: [String]
     /// The `startAfter` of the next page; nil if no name is left.
     package var next: String?

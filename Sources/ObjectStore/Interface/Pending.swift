@@ -24,22 +24,31 @@ package final class Pending<Value: Sendable>: Sendable {
 
 /// A result that one thread waits for and another one gives. The first result counts.
 final class Promise<Value: Sendable>: Sendable {
+    private struct State {
+        var result: Result<Value, StoreError>?
+        var deadline: MonotonicTime?
+    }
+
     /// Cancelled when the result is there, or the parent is cancelled. Work that is still under way can then stop.
     let cancellation: Cancellation
     private let monitor = Monitor()
-    private let result = Mutex<Result<Value, StoreError>?>(nil)
-    /// When to stop waiting, and the error for that.
-    private let timeout: (deadline: MonotonicTime, error: StoreError)?
+    private let state = Mutex(State())
+    private let timeout: (milliseconds: UInt64, error: StoreError)?
 
-    init(_ parent: Cancellation, timeout: (deadline: MonotonicTime, error: StoreError)? = nil) {
+    /// - Parameter timeout: how long to wait without progress, and the error after that.
+    init(_ parent: Cancellation, timeout: (milliseconds: UInt64, error: StoreError)? = nil) {
         cancellation = parent.child()
         self.timeout = timeout
+        noteProgress()
         cancellation.onCancel { [weak self] in self?.complete(.failure(.cancelled)) }
     }
 
-    func complete(_ given: Result<Value, StoreError>) {
+    /// Begins the timeout again.
+    func noteProgress() { state.withLock { $0.deadline = timeout.map { .inMilliseconds($0.milliseconds) } } }
+
+    func complete(_ result: Result<Value, StoreError>) {
         monitor.locked {
-            result.withLock { $0 = $0 ?? given }
+            state.withLock { $0.result = $0.result ?? result }
             monitor.changed()
         }
         cancellation.cancel()
@@ -47,14 +56,15 @@ final class Promise<Value: Sendable>: Sendable {
 
     func wait() throws(StoreError) -> Value {
         while true {
-            var isInTime = true
-            let ended = monitor.locked {
-                if let ended = result.withLock({ $0 }) { return Optional(ended) }
-                if let timeout { isInTime = monitor.wait(until: timeout.deadline) } else { monitor.wait() }
-                return nil
+            let seen = monitor.locked {
+                let seen = state.withLock { $0 }
+                if seen.result == nil {
+                    if let deadline = seen.deadline { _ = monitor.wait(until: deadline) } else { monitor.wait() }
+                }
+                return state.withLock { $0 }
             }
-            if let ended { return try ended.get() }
-            if !isInTime, let timeout { complete(.failure(timeout.error)) }
+            if let result = seen.result { return try result.get() }
+            if let timeout, let deadline = seen.deadline, deadline <= .now { complete(.failure(timeout.error)) }
         }
     }
 }
@@ -93,6 +103,14 @@ final class Cancellation: Sendable {
             return state.actions
         }
         for action in actions.values { action() }
+    }
+
+    /// Blocks for so long.
+    ///
+    /// - Throws: `cancelled`, at once.
+    func sleep(milliseconds: UInt64) throws(StoreError) {
+        try? Promise<Void>(self, timeout: (milliseconds, .cancelled)).wait()
+        if isCancelled { throw .cancelled }
     }
 
     private func add(_ action: @escaping @Sendable () -> Void) -> UInt64 {

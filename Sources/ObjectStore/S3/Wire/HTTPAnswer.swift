@@ -1,0 +1,96 @@
+/// A complete answer, and what it means if it is from S3.
+struct HTTPAnswer: Sendable {
+    var status: UInt
+    /// The names are in lower case.
+    var headers: [String: String] = [:]
+    var body: [UInt8] = []
+
+    /// The document of a successful request.
+    ///
+    /// - Throws: `badAnswer`, or the error in the document: S3 may fail after it has sent the status 200.
+    func document(named root: String) throws(StoreError) -> XMLElement {
+        guard let document = XMLElement(parsing: body) else { throw StoreError(.badAnswer, "the answer is cut, or is not S3's XML") }
+        guard document.name != "Error" else { throw failure }
+        guard document.name == root else { throw StoreError(.badAnswer, "the answer is not S3's \(root)") }
+        return document
+    }
+
+    /// The bytes of an answer to a GET with a range.
+    func part(for range: ObjectRange) throws(StoreError) -> ObjectPart {
+        var (first, size) = (UInt64(0), UInt64(body.count))
+        if status == 206 {
+            // bytes 100-199/5000
+            let numbers = headers["content-range", default: ""].split { " -/".contains($0) }.dropFirst().compactMap { UInt64($0) }
+            guard numbers.count == 3 else { throw StoreError(.badAnswer, "the answer does not name its range") }
+            (first, size) = (numbers[0], numbers[2])
+        }
+        let asked = range.offsets(inObjectOf: size)
+        guard asked.lowerBound == first, asked.count == body.count else {
+            throw status == 206 ? StoreError(.badAnswer, "the answer has other bytes than were asked for") : Self.noRanges
+        }
+        return ObjectPart(bytes: body, offset: first, objectBytes: size, version: headers["etag"] ?? "")
+    }
+
+    static let noRanges = StoreError(.refused, "the server sends the whole object instead of a range of it")
+
+    /// The error that the answer reports. Only the code and the message of its document are used; other fields repeat the request.
+    var failure: StoreError {
+        let root = XMLElement(parsing: body)
+        let error = root?.name == "Error" ? root : root?.child("Error")
+        guard let error, let name = error["Code"] else {
+            // A 404 of a web server must not count as a missing object.
+            return isOverloaded
+                ? StoreError(.unavailable, "the server is overloaded or has a fault (HTTP \(status))")
+                : StoreError(.refused, "the server answers with HTTP \(status), and not as S3 does; check the endpoint")
+        }
+        let region = (headers["x-amz-bucket-region"] ?? error["Region"]).flatMap { S3Location.isRegion($0) ? $0 : nil }
+        let (code, cause) = meaning(of: name, region: region)
+        let details = [name, error["Message"] ?? ""].filter { !$0.isEmpty }.joined(separator: ": ")
+        return StoreError(code, "\(cause) (\(details))")
+    }
+
+    private var isOverloaded: Bool { status == 408 || status == 429 || status >= 500 && status != 501 }
+
+    private func meaning(of name: String, region: String?) -> (StoreError.Code, String) {
+        switch name {
+        case "NoSuchKey": (.notFound, "the object does not exist")
+        case "NoSuchBucket", "InvalidBucketName": (.noBucket, "the bucket does not exist")
+        case "NoSuchUpload": (.changed, "the store no longer knows the upload")
+        case "InvalidAccessKeyId": (.wrongCredentials, "the store does not know the access key")
+        case "SignatureDoesNotMatch": (.wrongCredentials, "the secret of the access key is wrong")
+        case "ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired": (.wrongCredentials, "the token has expired")
+        case "InvalidToken", "InvalidIdentityToken", "InvalidSecurity": (.wrongCredentials, "the token is wrong")
+        case "RequestTimeTooSkewed": (.wrongClock, "the clocks of this machine and the store differ too much")
+        case "InvalidObjectState": (.archivedClass, "the object is in a storage class such as GLACIER, and must be restored first")
+        case "PermanentRedirect", "TemporaryRedirect", "IllegalLocationConstraintException", "InvalidRegion":
+            (.wrongRegion, Self.otherRegion(region))
+        case "AuthorizationHeaderMalformed" where region != nil: (.wrongRegion, Self.otherRegion(region))
+        case "EntityTooLarge": (.tooLarge, "the object is too large for the store")
+        case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded": (.full, "the store is full")
+        case "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody": (.unavailable, "the bytes were damaged on their way to the store")
+        case "SlowDown", "InternalError", "ServiceUnavailable", "RequestTimeout", "OperationAborted", "Throttling", "IDPCommunicationError",
+            _ where isOverloaded:
+            (.unavailable, "the store is overloaded or has a fault")
+        case _ where status == 401 || status == 403: (.denied, "access is denied; check the policy of the bucket and of the access key")
+        default: (.refused, "the store refuses the request")
+        }
+    }
+
+    private static func otherRegion(_ region: String?) -> String {
+        region.map { "the bucket is in another region; write region=\($0) in the URL" } ?? "the bucket is in another region"
+    }
+}
+
+extension StoreError {
+    /// The error as one short line, for a message that a server has helped to write.
+    ///
+    /// - Parameters:
+    ///   - action: what failed, as in "cannot read s3://…".
+    ///   - secrets: what the server was sent, and may repeat.
+    func during(_ action: String, hiding secrets: [String?] = []) -> StoreError {
+        guard code != .cancelled else { return self }
+        let hidden = secrets.compactMap { $0 }.filter { !$0.isEmpty }.reduce(message) { $0.replacing($1, with: "…") }
+        let line = hidden.unicodeScalars.prefix(500).map { $0.properties.generalCategory == .control ? " " : $0 }
+        return StoreError(code, "\(action): \(String(String.UnicodeScalarView(line)))")
+    }
+}

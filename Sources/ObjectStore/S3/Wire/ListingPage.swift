@@ -1,0 +1,53 @@
+/// One answer to ListObjectsV2.
+struct ListingPage: Sendable {
+    /// Names that no object of ours can have are left out, such as the empty objects with which consoles mark folders.
+    private(set) var listing = ObjectListing()
+    /// Continues the listing; nil at its end.
+    private(set) var token: String?
+
+    /// The parameters of the request.
+    ///
+    /// - Parameter root: the URL's prefix with a slash at its end, or empty.
+    static func parameters(of query: ListQuery, root: String) -> [String: String] {
+        var parameters = ["list-type": "2", "prefix": root + query.prefix, "max-keys": "\(min(query.limit, ListQuery.pageNames))"]
+        if query.groupsFolders { parameters["delimiter"] = "/" }
+        // Some servers would list the folder again for the objects in it. All their names are before "~".
+        if let after = query.startAfter {
+            parameters["start-after"] = root + after + (query.groupsFolders && after.hasSuffix("/") ? "~" : "")
+        }
+        return parameters
+    }
+
+    /// - Throws: `badAnswer`, or `refused` if the names are not in order.
+    init(_ document: XMLElement, for query: ListQuery, root: String) throws(StoreError) {
+        let malformed = StoreError(.badAnswer, "the listing is not complete")
+        func name(_ key: String?) throws(StoreError) -> String {
+            guard let key, key.utf8.starts(with: (root + query.prefix).utf8) else { throw malformed }
+            return String(decoding: key.utf8.dropFirst(root.utf8.count), as: UTF8.self)
+        }
+        let start = query.startAfter ?? ""
+        for entry in document.children {
+            if entry.name == "Contents" {
+                let name = try name(entry["Key"])
+                guard ObjectNames.isValid(name) else { continue }
+                guard let bytes = entry["Size"].flatMap({ UInt64($0) }), let time = entry["LastModified"].flatMap(WireTime.seconds(iso:))
+                else { throw malformed }
+                guard ObjectNames.precedes(listing.objects.last?.name ?? start, name) else {
+                    throw StoreError(.refused, "the store does not list names in their order; a directory bucket cannot be used")
+                }
+                listing.objects.append(.init(name: name, bytes: bytes, modifiedAt: UInt64(clamping: time)))
+            } else if entry.name == "CommonPrefixes" {
+                let name = try name(entry["Prefix"])
+                if name.hasSuffix("/"), ObjectNames.isValid(name.dropLast()), ObjectNames.precedes(start, name) {
+                    listing.folders.append(name)
+                }
+            }
+        }
+        listing.folders.sort(by: ObjectNames.precedes)
+        guard let isTruncated = document["IsTruncated"].flatMap(Bool.init) else { throw malformed }
+        guard isTruncated else { return }
+        guard let token = document["NextContinuationToken"], !token.isEmpty else { throw malformed }
+        self.token = token
+        listing.next = [listing.objects.last?.name, listing.folders.last].compactMap { $0 }.max(by: ObjectNames.precedes)
+    }
+}
