@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClusterAPI
 import Common
-import Glibc
 import MySQLClient
 import ToolArguments
 
@@ -42,11 +41,7 @@ struct AttachCommand: CtlCommand {
     @Flag(name: .customLong("run"), help: "Run the statements, and wait until the server replicates.")
     var isRun = false
 
-    @Option(help: ArgumentHelp("The user that the server logs in as at the nodes.", valueName: "user"))
-    var replicaUser = "repl"
-
-    @Option(help: ArgumentHelp("A file with the password of that user.", valueName: "file"))
-    var replicaPasswordFile: String?
+    @OptionGroup var login: ReplicaLoginOptions
 
     private static let pollInterval = Duration.milliseconds(200)
     /// How long to wait until the cluster has received the transactions that the server received earlier from the primary.
@@ -77,7 +72,7 @@ struct AttachCommand: CtlCommand {
         }
         try checkLoss(attachment)
         let source = isRun ? try await attach(attachment, mysql) : nil
-        let statements = attachment.statements(user: replicaUser, password: nil)
+        let statements = attachment.statements(user: login.replicaUser, password: nil)
         switch connection.output {
         case .json:
             let result = JSONResult(
@@ -129,17 +124,11 @@ struct AttachCommand: CtlCommand {
 
     /// - Returns: the node that the server reads from; nil if it only gets the settings.
     private func attach(_ attachment: Attachment, _ mysql: MySQLConnection) async throws(ClusterError) -> HostPort? {
-        let password = try password()
-        if let objection = ReplicaPassword.objection(toByteCount: password.utf8.count) {
-            throw ClusterError(.failure, objection, hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
-        }
+        let password = try login.password()
         try tryLogin(at: attachment.nodes, password)
-        for statement in attachment.statements(user: replicaUser, password: password) {
+        for statement in attachment.statements(user: login.replicaUser, password: password) {
             do throws(ClientError) { try mysql.query(statement) } catch {
-                let name = statement.split(separator: " ").prefix(2).joined(separator: " ")
-                // If a statement has a syntax error, the server's message repeats a part of the statement, which may contain the password.
-                let reason = error.code == .server(.syntax) ? "the server does not know a part of the statement" : error.reason
-                throw ClusterError(.failure, "\(error.endpoint): \(name) failed: \(reason)\(resume(attachment, mysql))", hint: error.hint)
+                throw ClusterError(.failure, error.failure(of: statement) + resume(attachment, mysql), hint: error.hint)
             }
         }
         return attachment.getsOnlySettings ? nil : try await waitUntilReplicating(mysql, attachment)
@@ -153,17 +142,11 @@ struct AttachCommand: CtlCommand {
         return (try? mysql.query(statement)) == nil ? "; its replication may be stopped: run \(statement) there" : "; it replicates again"
     }
 
-    private func password() throws(ClusterError) -> String {
-        if let replicaPasswordFile { return try SecretFile.read(replicaPasswordFile) }
-        if let value = getenv("KINGBUS_REPLICA_PASSWORD") { return String(cString: value) }
-        return PasswordInput.ask("Password of \(replicaUser) at the cluster: ")?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
-    }
-
     /// Checks the password before the server's replication is stopped. Nodes that cannot be reached from here are left out.
     private func tryLogin(at nodes: [HostPort], _ password: String) throws(ClusterError) {
         for node in nodes {
             guard var url = try? MySQLURL(parsing: "mysql://\(node)") else { continue }
-            url.user = replicaUser
+            url.user = login.replicaUser
             var options = MySQLConnection.Options()
             options.connectTimeoutMilliseconds = 3000
             do throws(ClientError) {
@@ -174,12 +157,12 @@ struct AttachCommand: CtlCommand {
                 // The server may have a certificate, but this command has none.
                 if error.reason.contains(ServerHandshake.missingCertificateReason) {
                     LogLevel.warning.logLine(
-                        "the password of '\(replicaUser)' is not checked first, because \(node) requires a client certificate;"
+                        "the password of '\(login.replicaUser)' is not checked first, because \(node) requires a client certificate;"
                             + " the server needs SOURCE_SSL_CERT and SOURCE_SSL_KEY", tool: "kingbus-ctl", threshold: connection.logLevel)
                     return
                 }
                 throw ClusterError(
-                    .notPermitted, "\(node): the node refuses the login of '\(replicaUser)'",
+                    .notPermitted, "\(node): the node refuses the login of '\(login.replicaUser)'",
                     hint: "give the cluster's user with --replica-user, and its password with --replica-password-file")
             }
         }
@@ -203,7 +186,7 @@ struct AttachCommand: CtlCommand {
             replicatingSince = state.isConnected && state.isApplying ? replicatingSince ?? .now : nil
             if !state.applierError.isEmpty, !state.isApplying {
                 throw ClusterError(
-                    .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerError ?? state.applierError)",
+                    .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerFailure(on: "")?.message ?? state.applierError)",
                     hint: attachment.replica.hintForStoppedApplier)
             }
             if state.receiverErrorCode == .accessDenied {

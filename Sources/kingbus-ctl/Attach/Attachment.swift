@@ -38,13 +38,7 @@ struct Attachment {
     }
 
     /// The transactions that the replica committed itself.
-    private func own(of gtids: GTIDSet) -> GTIDSet {
-        var own = GTIDSet()
-        for entry in gtids.entries where "\(entry.source)" == replica.facts.serverUUID {
-            for range in entry.ranges { own.insert(source: entry.source, tag: entry.tag, range: range) }
-        }
-        return own
-    }
+    private func own(of gtids: GTIDSet) -> GTIDSet { gtids.committed(by: replica.facts.serverUUID) }
 
     /// Checks that the cluster has all transactions that the replica lacks, and that the replica has no others. If it is the primary, its
     /// transactions do not matter.
@@ -155,15 +149,7 @@ struct Attachment {
         return "START \(ReplicationWords(of: replica.facts.release).replica) \(replica.runningThreads.joined(separator: ", "))"
     }
 
-    /// The nodes' MySQL ports, as far as they are known. The first one has the fewest readers.
-    var nodes: [HostPort] {
-        let addresses = status.members.compactMap { member in
-            member.mysql.flatMap { HostPort(parsing: $0) }.map { (name: member.name, address: $0) }
-        }
-        func readers(_ name: String) -> Int { status.replicas.count { $0.node == name } }
-        let first = addresses.indices.min { readers(addresses[$0].name) < readers(addresses[$1].name) } ?? 0
-        return (addresses[first...] + addresses[..<first]).map(\.address)
-    }
+    var nodes: [HostPort] { status.mysqlPorts }
 
     /// With different weights, a replica leaves a working source in the middle of a transaction.
     private static let weight = 60
@@ -240,7 +226,18 @@ struct Attachment {
 }
 
 extension StatusAnswer {
-    fileprivate func set(_ text: String) throws(ClusterError) -> GTIDSet {
+    /// The nodes' MySQL ports, as far as they are known. The first one has the fewest readers.
+    var mysqlPorts: [HostPort] {
+        let addresses = members.compactMap { member in
+            member.mysql.flatMap { HostPort(parsing: $0) }.map { (name: member.name, address: $0) }
+        }
+        func readers(_ name: String) -> Int { replicas.count { $0.node == name } }
+        let first = addresses.indices.min { readers(addresses[$0].name) < readers(addresses[$1].name) } ?? 0
+        return (addresses[first...] + addresses[..<first]).map(\.address)
+    }
+
+    /// Reads a GTID set that the cluster has sent.
+    func set(_ text: String) throws(ClusterError) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: text) } catch {
             throw ClusterError(.failure, "\(node): a GTID set of the cluster cannot be read: \(error)")
         }

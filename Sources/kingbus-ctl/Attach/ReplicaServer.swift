@@ -84,13 +84,34 @@ extension ReplicaServer {
 }
 
 extension MySQLConnection {
-    /// The error of the worker that has stopped the replication; nil if the server does not report it, as before MySQL 5.7. With several
-    /// workers, `SHOW REPLICA STATUS` only refers to it.
-    var workerError: String? {
+    /// The transaction and the error of the worker that has stopped a channel; nil if the server does not report it, as before MySQL 5.7.
+    /// With several workers, `SHOW REPLICA STATUS` only refers to it.
+    func workerFailure(on channel: String) -> (gtid: String, message: String)? {
         let question = """
-            SELECT last_error_message FROM performance_schema.replication_applier_status_by_worker \
-            WHERE channel_name = '' AND last_error_number <> 0 ORDER BY last_error_timestamp LIMIT 1
+            SELECT * FROM performance_schema.replication_applier_status_by_worker \
+            WHERE channel_name = \(SQLText.quoted(channel)) AND last_error_number <> 0 ORDER BY last_error_timestamp LIMIT 1
             """
-        return (try? query(question))?.text(row: 0, column: 0)
+        guard let rows = try? query(question), let message = rows.text(row: 0, column: "LAST_ERROR_MESSAGE") else { return nil }
+        return (rows.text(row: 0, column: "APPLYING_TRANSACTION") ?? "", message)
+    }
+}
+
+extension ClientError {
+    /// The message about a statement that may contain a password.
+    func failure(of statement: String) -> String {
+        let name = statement.split(separator: " ").prefix(2).joined(separator: " ")
+        // If a statement has a syntax error, the server's message repeats a part of the statement.
+        return "\(endpoint): \(name) failed: \(code == .server(.syntax) ? "the server does not know a part of the statement" : reason)"
+    }
+}
+
+extension GTIDSet {
+    /// The transactions that the server with this `server_uuid` has committed first.
+    func committed(by serverUUID: String) -> GTIDSet {
+        var own = GTIDSet()
+        for entry in entries where "\(entry.source)" == serverUUID {
+            for range in entry.ranges { own.insert(source: entry.source, tag: entry.tag, range: range) }
+        }
+        return own
     }
 }

@@ -13,6 +13,17 @@ extension GTIDSet {
     }
 }
 
+extension GTID {
+    /// Reads one GTID as people type or paste it.
+    ///
+    /// - Throws: an error for the parser of the command line.
+    init(typed text: String) throws {
+        do throws(CodecError) { self = try GTID(parsing: text.asTypedGTIDSet) } catch {
+            throw ValidationError("'\(text)' is not one GTID: \(error); one looks like 3e11fa47-71ca-11e1-9e33-c80aa9429562:23")
+        }
+    }
+}
+
 // These functions throw errors for the parser of the command line. Unlike its own errors, they show what a value looks like.
 
 extension ByteAmount {

@@ -23,8 +23,8 @@ struct LocateCommand: CtlCommand {
         help: ArgumentHelp("Find the cut at this time: 14:05, 2026-11-21T08:00:00Z, '2026-11-21 08:00:00' or -15m.", valueName: "time"))
     var time: String?
 
-    @Option(help: ArgumentHelp("Find the cut before this transaction.", valueName: "gtid"))
-    var gtid: String?
+    @Option(help: ArgumentHelp("Find the cut before this transaction.", valueName: "gtid"), transform: GTID.init(typed:))
+    var gtid: GTID?
 
     @Option(
         help: ArgumentHelp("With --time: skip the log files that a replica with these GTIDs would not need.", valueName: "set"),
@@ -46,9 +46,7 @@ struct LocateCommand: CtlCommand {
             do { return .time(try TimeText(timeZone: timeZone ?? "UTC").microseconds(time)) } catch { throw ValidationError("\(error)") }
         case (nil, let gtid?):
             guard after == nil, timeZone == nil else { throw ValidationError("--after and --time-zone need --time") }
-            do { return .gtid(try GTID(parsing: gtid.asTypedGTIDSet)) } catch {
-                throw ValidationError("'\(gtid)' is not one GTID: \(error); one looks like 3e11fa47-71ca-11e1-9e33-c80aa9429562:23")
-            }
+            return .gtid(gtid)
         default: throw ValidationError("give either --time or --gtid")
         }
     }

@@ -1,0 +1,27 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+import MySQLClient
+import ToolArguments
+
+/// Options of commands that let a MySQL server log in at the nodes.
+struct ReplicaLoginOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("The user that the server logs in as at the nodes.", valueName: "user"))
+    var replicaUser = "repl"
+
+    @Option(help: ArgumentHelp("A file with the password of that user.", valueName: "file"))
+    var replicaPasswordFile: String?
+
+    /// The password from the file, else from the environment, else from the terminal; empty if there is none.
+    ///
+    /// - Throws: also if a MySQL replica cannot use it.
+    func password() throws(ClusterError) -> String {
+        let password =
+            try replicaPasswordFile.map(SecretFile.read) ?? Environment()["KINGBUS_REPLICA_PASSWORD"]
+            ?? PasswordInput.ask("Password of \(replicaUser) at the cluster: ")?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
+        if let objection = ReplicaPassword.objection(toByteCount: password.utf8.count) {
+            throw ClusterError(.failure, objection, hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
+        }
+        return password
+    }
+}

@@ -1,0 +1,112 @@
+import BinlogInput
+import ClusterAPI
+import Common
+import MySQLClient
+import ToolArguments
+
+/// The MySQL ports from which a restored server may read. The command logs in there first, as the server will.
+struct RecoveryNodes {
+    /// What a node has, as it reports it to replicas. This includes the archive.
+    struct Log {
+        var executed: GTIDSet
+        var purged: GTIDSet
+    }
+
+    let ports: [HostPort]
+    /// The `server_uuid` of all nodes.
+    let clusterUUID: String?
+    let user: String
+    let password: String
+
+    /// The transactions of the first node that answers.
+    func log() throws(ClusterError) -> Log { try first(of: ports, log(at:)) }
+
+    /// The first node that has the log up to the cut, and was seen to end a dump there.
+    ///
+    /// - Parameter failed: the node that is tried last.
+    func node(for plan: RecoveryPlan, after failed: HostPort? = nil) throws(ClusterError) -> HostPort {
+        let index = failed.flatMap(ports.firstIndex).map { $0 + 1 } ?? 0
+        return try first(of: Array(ports[index...] + ports[..<index])) { node throws(ClusterError) in
+            try check(node, for: plan)
+            return node
+        }
+    }
+
+    /// - Throws: the error of a node that has answered, if there is one.
+    private func first<Value>(of nodes: [HostPort], _ ask: (HostPort) throws(ClusterError) -> Value) throws(ClusterError) -> Value {
+        var errors: [ClusterError] = []
+        for node in nodes {
+            do throws(ClusterError) { return try ask(node) } catch { errors.append(error) }
+        }
+        throw errors.first { $0.code != .unreachable } ?? errors.first ?? ClusterError(.failure, "no node's MySQL port is known")
+    }
+
+    private func log(at node: HostPort) throws(ClusterError) -> Log {
+        let answer: ResultSet
+        do throws(ClientError) {
+            let connection = try MySQLConnection(to: url(node, before: nil), password: secret, options: Self.options)
+            answer = try connection.query("SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged")
+        } catch { throw explained(error) }
+        guard answer.text(row: 0, column: 0) == clusterUUID, let executed = try? GTIDSet(parsing: answer.text(row: 0, column: 1) ?? ""),
+            let purged = try? GTIDSet(parsing: answer.text(row: 0, column: 2) ?? "")
+        else { throw ClusterError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise at the nodes") }
+        return Log(executed: executed, purged: purged)
+    }
+
+    /// A node of an older release without users accepts a bounded login, and ignores the bound. So does a node with a user of that name.
+    private func check(_ node: HostPort, for plan: RecoveryPlan) throws(ClusterError) {
+        let executed = try log(at: node).executed
+        guard plan.goal.isSubset(of: executed), plan.before.map(executed.contains) ?? true else {
+            throw ClusterError(.unreachable, "\(node) does not have the log up to the cut yet")
+        }
+        guard let before = plan.before else { return }
+        let sendsMore: Bool
+        do { sendsMore = try sendsTransaction(node, after: plan.goal, before: before) } catch {
+            throw (error as? ClientError).map(explained) ?? ClusterError(.unreachable, "\(node): \(error)")
+        }
+        guard !sendsMore else {
+            throw ClusterError(.failure, "\(node) does not end a dump at the cut", hint: "upgrade that node to release 0.5.0 or newer")
+        }
+    }
+
+    /// Whether a node sends a transaction to a reader that has `gtids`.
+    private func sendsTransaction(_ node: HostPort, after gtids: GTIDSet, before: GTID) throws -> Bool {
+        let binlog = try ServerBinlog(
+            at: url(node, before: before), password: secret, wanted: .init(excluded: gtids), follows: false, options: Self.options)
+        while let file = try binlog.nextFile() {
+            var reader = try EventReader(ByteInput(path: file.file, of: binlog))
+            while let header = try reader.next() {
+                if header.type.opensGroup { return true }
+                try reader.finish(verifying: false)
+            }
+        }
+        return false
+    }
+
+    private static var options: MySQLConnection.Options {
+        var options = MySQLConnection.Options()
+        options.connectTimeoutMilliseconds = 5000
+        return options
+    }
+
+    private var secret: SecretBytes { SecretBytes(Array(password.utf8)) }
+
+    private func url(_ node: HostPort, before: GTID?) throws(ClientError) -> MySQLURL {
+        guard var url = try? MySQLURL(parsing: "mysql://\(node)") else {
+            throw ClientError(.unreachable, at: "\(node)", "this is not an address")
+        }
+        url.user = RecoveryPlan.login(of: user, before: before)
+        return url
+    }
+
+    private func explained(_ error: ClientError) -> ClusterError {
+        var result = ClusterError(error)
+        guard case .refused(.accessDenied) = error.code else { return result }
+        result.hint =
+            error.reason.contains(ServerHandshake.missingCertificateReason)
+            ? "this command has no client certificate; use a bounded login by hand, as docs/recovery.md shows"
+            : "give the cluster's user with --replica-user, and its password with --replica-password-file; nodes before release 0.5.0"
+                + " refuse all bounded logins"
+        return result
+    }
+}

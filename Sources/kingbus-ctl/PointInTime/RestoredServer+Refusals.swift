@@ -1,0 +1,100 @@
+import ClusterAPI
+import Common
+import MySQLClient
+
+/// The reasons against a recovery on a server, whatever the cut is.
+extension RestoredServer {
+    /// Rows of the table of requirements that matter here besides those for all replicas.
+    private static let requirements: Set<String> = ["innodb_force_recovery", "innodb_read_only"]
+
+    /// Checks that the server is not in use, and that its settings let it apply every transaction exactly.
+    ///
+    /// - Parameters:
+    ///   - registered: the servers of failover.
+    ///   - log: the cluster's transactions.
+    func check(in status: StatusAnswer, registered: [ServerStatus], log: GTIDSet) throws(ClusterError) {
+        guard facts.release >= RecoveryPlan.oldestRelease else {
+            throw .refusal("it runs MySQL \(facts.version)", "restore the backup on MySQL 8.0.26 or newer")
+        }
+        if let owner = ownerOfUUID(in: status, registered: registered, log: log) {
+            throw .refusal(
+                "it has the server_uuid of \(owner), so it may be that server",
+                "name the server with the restored backup; if this is that one, stop it, remove auto.cnf from its data directory, and start it"
+                    + " with --skip-replica-start --super-read-only")
+        }
+        try checkPrivileges()
+        try checkUse()
+        let findings = findings
+        guard findings.isEmpty else { throw .refusal(findings.problems, findings.hint(at: nil)) }
+    }
+
+    /// The server of the cluster that has the same `server_uuid`, in words.
+    private func ownerOfUUID(in status: StatusAnswer, registered: [ServerStatus], log: GTIDSet) -> String? {
+        let uuid = facts.serverUUID
+        if let server = registered.first(where: { $0.serverUUID == uuid }) { return "the registered server \(server.name)" }
+        if status.upstream.serverUUID == uuid { return "the upstream" }
+        if let replica = status.replicas.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.shownName)" }
+        if let replica = status.goneReplicas?.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.name)" }
+        return log.entries.contains { "\($0.source)" == uuid } ? "a primary whose transactions are in the log" : nil
+    }
+
+    /// A missing privilege would hide a reason to refuse, or end the command between two statements.
+    private func checkPrivileges() throws(ClusterError) {
+        guard let grants = facts.grants else { return }
+        let wanted =
+            ["SELECT", "RELOAD", "REPLICATION SLAVE", "XA_RECOVER_ADMIN"]
+            + (grants.has("SUPER") ? [] : ["REPLICATION CLIENT", "REPLICATION_SLAVE_ADMIN", "SYSTEM_VARIABLES_ADMIN"])
+        guard let statement = grants.statement(for: wanted) else { return }
+        var error = ClusterError.refusal(
+            "its user lacks \(wanted.filter { !grants.has($0) }.joined(separator: ", "))",
+            "log in as root, or run there: SET sql_log_bin = 0; \(statement)")
+        error.code = .notPermitted
+        throw error
+    }
+
+    private func checkUse() throws(ClusterError) {
+        guard replica.replicas.isEmpty else {
+            throw .refusal("replicas read from it, so it is in use", "name the server with the restored backup")
+        }
+        guard !facts.isGroupMember else {
+            throw .refusal(
+                "it is set up as a member of Group Replication",
+                "if this is the server with the restored backup, start it without the settings of the group")
+        }
+        let others = facts.channels.filter { $0.name != ownChannel?.name }
+        guard let first = others.first else { return }
+        let statements = others.map { SQLText.quoted($0.name) }.map {
+            "STOP REPLICA FOR CHANNEL \($0); RESET REPLICA ALL FOR CHANNEL \($0)"
+        }
+        let running = others.first { $0.isReceiving || $0.isApplying }
+        throw .refusal(
+            running.map { "it replicates from \($0.source), so it may be in use" }
+                ?? "it has a stopped replication from \(first.source), which a restart would start without any cut",
+            "if this is the server with the restored backup, run there: \(statements.joined(separator: "; "))")
+    }
+
+    /// All settings that must be changed first.
+    private var findings: [Finding] {
+        var found = replica.findings.filter { finding in
+            Self.requirements.contains(finding.requirement) || finding.levels[.replica].map { $0 != .advice } == true
+        }
+        let filters = replica.waitingFilters.merging(ownChannel?.filters ?? [:]) { $1 }
+        // The table's cure for a filter is meant for a replica that has used it.
+        found.removeAll { filters[$0.name] != nil }
+        found += filters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Cure(option: .remove($0.key))) }
+        // After a restart, the channel would run with the former server_id.
+        found += facts.findings.filter { $0.requirement == "persisted_globals_load" }
+        if facts.waitsForACK {
+            let name = facts.name(of: Requirement.semiSyncSwitch)
+            found.append(Finding(name, "\(name) is ON, so its commits would wait for replicas", Cure(["SET PERSIST \(name) = OFF"])))
+        }
+        return found
+    }
+}
+
+extension ClusterError {
+    /// Why a recovery does not begin.
+    static func refusal(_ reason: String, _ hint: String) -> ClusterError {
+        ClusterError(.failure, "the server was not changed: \(reason)", hint: hint)
+    }
+}

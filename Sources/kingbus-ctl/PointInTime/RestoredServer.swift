@@ -1,0 +1,55 @@
+import Common
+import MySQLClient
+
+/// A MySQL server on which a backup was restored.
+struct RestoredServer {
+    /// The variables that a recovery changes only while it runs.
+    static let changedVariables: [String] = [
+        "replica_parallel_type", "replica_parallel_workers", "replica_preserve_commit_order", "sync_binlog",
+        "innodb_flush_log_at_trx_commit",
+    ]
+
+    var replica: ReplicaServer
+    /// The values of those ``changedVariables`` that it has.
+    var values: [String: String] = [:]
+    /// The value of ``RecoveryNote/variable``.
+    var noteText: String = ""
+    /// Whether it has a database besides MySQL's own.
+    var hasDatabases: Bool = false
+    /// Whether scheduled events will run as soon as it accepts writes.
+    var hasDueEvents: Bool = false
+
+    var facts: ObservedServer { replica.facts }
+
+    /// Nil unless a recovery was begun and not finished.
+    var note: RecoveryNote? { RecoveryNote(parsing: noteText) }
+
+    /// The channel of an unfinished recovery. Without a note, a channel with this name is not the command's.
+    var ownChannel: ReplicationChannel? { note == nil ? nil : facts.channels.first { $0.name == RecoveryPlan.channel } }
+
+    /// The `server_id` that a recovery gives it. A replica silently skips transactions with its own number, so it must not keep the number
+    /// of the server from which the backup was made. Hints of other commands suggest `unusedServerID` itself.
+    var newServerID: UInt32 { facts.unusedServerID | 1 << 31 }
+}
+
+extension RestoredServer {
+    /// Asks the server. Nothing is changed there.
+    init(of connection: MySQLConnection) throws(ClientError) {
+        replica = try ReplicaServer(of: connection)
+        guard facts.release >= RecoveryPlan.oldestRelease else { return }
+        let names = Self.changedVariables.map(SQLText.quoted).joined(separator: ", ")
+        let rows = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(names))")
+        for row in rows.rows.indices { values[rows.text(row: row, column: 0) ?? ""] = rows.text(row: row, column: 1) }
+        // SHOW VARIABLES would cut a long note.
+        let answer = try connection.query(
+            """
+            SELECT @@GLOBAL.\(RecoveryNote.variable), \
+            EXISTS (SELECT 1 FROM information_schema.schemata \
+            WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')), \
+            @@GLOBAL.event_scheduler = 'ON' AND EXISTS (SELECT 1 FROM information_schema.events WHERE status = 'ENABLED')
+            """)
+        noteText = answer.text(row: 0, column: 0) ?? ""
+        hasDatabases = answer.text(row: 0, column: 1) == "1"
+        hasDueEvents = answer.text(row: 0, column: 2) == "1"
+    }
+}
