@@ -126,6 +126,15 @@ let package = Package(
             swiftSettings: settings
         ),
         .target(
+            name: "NodeArchive",
+            dependencies: [
+                "Archive", "Common", "Log", "NodeBase", "NodeConsensus", "ObjectStore",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+            ],
+            swiftSettings: settings
+        ),
+        .target(
             name: "NodeFailover",
             dependencies: [
                 "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodeUpstream",
@@ -236,6 +245,7 @@ let package = Package(
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
                 "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeFailover",
+                "Archive", "NodeArchive", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -1,0 +1,54 @@
+import Common
+
+/// What a node knows about the archive beyond the settings, for status, alerts and metrics.
+package struct ArchiveReport: Hashable, Sendable {
+    /// What only the leader knows.
+    package struct Writing: Hashable, Sendable {
+        /// False until the leader has found that all objects in the store are from its log, and while the archive is paused.
+        package var isCompared: Bool = false
+        /// The last entry that the archive has without a hole.
+        package var archivedIndex: UInt64 = 0
+        /// The transactions up to that entry, together with those before the archive's first segment.
+        package var archivedGTIDs: GTIDSet = GTIDSet()
+        /// How long the oldest visible entry that is not archived has waited, as far as this leader has seen.
+        package var lagSeconds: Double = 0
+        /// The size of the log after ``archivedIndex``.
+        package var pendingBytes: UInt64 = 0
+        /// The oldest failure of work that has not succeeded since.
+        package var failure: ArchiveFailure?
+        /// The earliest commit time in the first segment: seconds since 1970. Nil if it is not known.
+        package var oldestTime: UInt64?
+        /// The object because of which this leader has paused the archive.
+        package var conflict: String?
+    }
+
+    /// Nil unless this node leads a cluster that has an archive.
+    package var writing: Writing?
+    /// Whether this node's last check of the store has succeeded; nil before the first one, and without an archive.
+    package var reachesStore: Bool?
+    /// Why it has not.
+    package var accessFailure: ArchiveFailure?
+    /// A recorded segment that is missing or cannot be read, as this node has found: a phrase that names the object.
+    package var damage: String?
+}
+
+/// Work that has failed, and has not succeeded since.
+package struct ArchiveFailure: Hashable, Sendable {
+    /// The last error.
+    package var message: String
+    /// When it first failed: seconds since 1970.
+    package var since: UInt64
+    /// How often it has failed.
+    package var count: Int
+
+    private static let firstPauseMilliseconds: UInt64 = 500
+    private static let maxPauseMilliseconds: UInt64 = 20_000
+
+    /// - Parameter last: the failure before this one, if there was no success in between.
+    init(_ error: any Error, after last: ArchiveFailure?, at time: UInt64) {
+        (message, since, count) = ("\(error)", last?.since ?? time, (last?.count ?? 0) + 1)
+    }
+
+    /// The pause before the next attempt. It doubles with each failure.
+    var pauseMilliseconds: UInt64 { min(Self.firstPauseMilliseconds << min(count - 1, 16), Self.maxPauseMilliseconds) }
+}

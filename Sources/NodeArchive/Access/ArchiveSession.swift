@@ -1,0 +1,132 @@
+import Archive
+import Common
+import Log
+import Logging
+import NodeConsensus
+import ObjectStore
+import Synchronization
+
+/// A time in which the node has the same role, and the archive has the same place, secrets, timeline and pause. All work belongs to one session,
+/// and what it has found out is dropped with it.
+final class ArchiveSession: Sendable {
+    struct Key: Hashable, Sendable {
+        /// Nil if the node does not lead.
+        let term: UInt64?
+        private let login: ArchiveOpener.Login
+        private let timeline: String
+        private let pause: ArchiveSettings.Pause?
+
+        init(term: UInt64?, _ settings: ArchiveSettings) {
+            (self.term, login, timeline, pause) = (term, ArchiveOpener.Login(settings), settings.timeline.id, settings.pause)
+        }
+    }
+
+    private struct State {
+        var archive: ArchiveStore?
+        var isCancelled = false
+        var conflict: String?
+    }
+
+    let host: any ArchiveHost
+    let opener: ArchiveOpener
+    let logger: Logger
+    let key: Key
+    private let state = Mutex(State())
+
+    init(_ key: Key, host: any ArchiveHost, opener: ArchiveOpener, logger: Logger) {
+        (self.key, self.host, self.opener, self.logger) = (key, host, opener, logger)
+    }
+
+    var isCancelled: Bool { state.withLock { $0.isCancelled } }
+
+    /// The object because of which this session has paused the archive.
+    var conflict: String? { state.withLock { $0.conflict } }
+
+    /// The committed settings; nil if the session is over.
+    var settings: ArchiveSettings? {
+        guard !isCancelled, let settings = host.snapshot.state.settings.archive, Key(term: host.leadingTerm, settings) == key else {
+            return nil
+        }
+        return settings
+    }
+
+    /// Ends the requests that are under way. It does not block.
+    func cancel() {
+        state.withLock { state in
+            state.isCancelled = true
+            state.archive?.store.cancel()
+        }
+    }
+
+    /// The recorded segments, on the session's handle of the store.
+    func catalog(_ settings: ArchiveSettings) throws(ArchiveError) -> ArchiveCatalog {
+        let opened = if let archive = state.withLock({ $0.archive }) { archive } else { try opener.open(settings) }
+        let archive = state.withLock { state in
+            let archive = state.archive ?? opened
+            state.archive = archive
+            if state.isCancelled { archive.store.cancel() }
+            return archive
+        }
+        return try ArchiveCatalog(archive, settings, in: host.catalog)
+    }
+
+    /// See ``ArchiveHost/change(_:in:_:)``.
+    func change(_ seen: ArchiveSettings, _ change: @escaping @Sendable (inout ArchiveSettings) throws -> Void) throws {
+        guard let term = key.term else { throw ArchiveRefusal.notLeader }
+        try host.change(seen, in: term, change)
+    }
+
+    /// Commits the pause. A former leader may take the objects of its successor for foreign ones, but it cannot commit.
+    func pause(_ seen: ArchiveSettings, because conflict: String) throws {
+        state.withLock { $0.conflict = conflict }
+        try change(seen) { $0.pause = .conflict }
+        logger.error(
+            "the archive is paused, because another cluster with this cluster's id has written to it: \(conflict)",
+            metadata: ["hint": "Stop the other cluster, or turn its archive off. Then run kingbus-ctl archive resume on the right one."])
+    }
+
+    /// Logs the first failure of some work, and each change of its cause.
+    func failure(_ error: any Error, after last: ArchiveFailure?) -> ArchiveFailure {
+        let failure = ArchiveFailure(error, after: last, at: host.time)
+        if failure.message != last?.message, !isCancelled { logger.warning("work on the archive has failed, and is tried again: \(error)") }
+        return failure
+    }
+}
+
+extension ArchiveCatalog {
+    /// The recorded segments. If two clusters have each stored the last one, the local log shows which object is meant.
+    init(_ archive: ArchiveStore, _ settings: ArchiveSettings, in log: SegmentCatalog) throws(ArchiveError) {
+        try self.init(archive, settings: settings)
+        following = log.segment(beginningWith: settings.archivedBelow)?.startState
+    }
+
+    /// The number of segments in the listing, and the size of their objects. It reads one page at a time.
+    func tally() throws(ArchiveError) -> (segmentCount: UInt64, byteCount: UInt64) {
+        var (segmentCount, byteCount, last): (UInt64, UInt64, UInt64) = (0, 0, 0)
+        try forEach { object in
+            if object.name.firstIndex != last { segmentCount += 1 }
+            (byteCount, last) = (byteCount &+ object.byteCount, object.name.firstIndex)
+            return true
+        }
+        return (segmentCount, byteCount)
+    }
+}
+
+extension ArchiveHost {
+    /// An id that sorts after `others` even if the clocks differ: of two timelines with common segments, the later one may go on.
+    func newTimelineID(after others: [TimelineID]) -> TimelineID {
+        TimelineID(beganAt: max(time, others.max().map { $0.beganAt + 1 } ?? 0), random: random())
+    }
+}
+
+extension ArchiveSettings {
+    /// Forgets all segments, and begins a timeline without ancestors with the first segment that the nodes keep.
+    ///
+    /// - Parameter state: the last one in the log. Its purges are committed before these settings are.
+    mutating func begin(_ id: TimelineID, in log: SegmentCatalog, _ state: LogState) throws(ArchiveRefusal) {
+        guard let first = log.segment(beginningWith: log.purgeFloor(state)) else { throw .changed }
+        timelines = [Timeline(id: id.description, firstIndex: first.firstIndex)]
+        (floor, archivedBelow, purged) = (first.firstIndex, first.firstIndex, first.startState.executed)
+        (isTimelineStored, segmentCount, byteCount, pause) = (false, 0, 0, nil)
+    }
+}

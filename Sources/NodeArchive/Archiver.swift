@@ -1,0 +1,168 @@
+import Archive
+import Common
+import Glibc
+import Log
+import Logging
+import NodeConsensus
+
+/// Writes the log to the archive while this node leads, and watches the archive on every node.
+///
+///     let archiver = Archiver(consensus: consensus, opener: opener, retention: rules, logger: logger)
+///     archiver.start()
+///     archiver.report.writing?.lagSeconds
+///
+/// One thread follows the node's role and the settings, and never uses the store. It gives each ``ArchiveSession`` a thread for its ``ArchiveKeeper``,
+/// and on the leader one for its ``ArchiveWriter``. Nothing ever waits for these two, so a store that hangs delays no commit, election or stop.
+package final class Archiver: @unchecked Sendable {  // The monitor protects the mutable state.
+    /// What the threads of a session have found.
+    private struct Findings {
+        var isCompared = false
+        var tail: LogState?
+        var writerFailure: ArchiveFailure?
+        var keeperFailure: ArchiveFailure?
+        var accessFailure: ArchiveFailure?
+        var reachesStore: Bool?
+        var oldestTime: UInt64?
+    }
+
+    /// How often the threads look for work. They are not woken by commits, which would pay for that.
+    private static let leaderPollMilliseconds: UInt64 = 200
+    private static let otherPollMilliseconds: UInt64 = 1000
+    /// Compression gets a third of the processor time of a thread that commits, if both want the same core.
+    private static let niceness: Int32 = 5
+
+    package let operations: ArchiveOperations
+    private let host: ConsensusHost
+    private let opener: ArchiveOpener
+    private let rules: ArchiveRetentionRules
+    private let logger: Logger
+    private let monitor: Monitor
+    private var isStopped = false
+    private var session: ArchiveSession?
+    private var findings = Findings()
+    private var lag = ArchiveLag()
+    private var conflict: String?
+
+    package init(consensus: Consensus, opener: ArchiveOpener, retention rules: ArchiveRetentionRules, logger: Logger) {
+        (host, monitor) = (ConsensusHost(consensus), Monitor())
+        (self.opener, self.rules, self.logger) = (opener, rules, logger)
+        operations = ArchiveOperations(host: host, opener: opener, clock: rules.clock) { [monitor] in monitor.locked { monitor.changed() } }
+    }
+
+    package func start() {
+        WorkerThread { [self] in
+            monitor.locked {
+                while !isStopped {
+                    follow()
+                    _ = monitor.wait(until: .inMilliseconds(pollMilliseconds))
+                }
+            }
+        }.detach()
+    }
+
+    /// Ends all work. It does not wait for the threads: every step can be repeated by the next leader. Call this before consensus stops.
+    package func stop() {
+        host.close()
+        monitor.locked {
+            isStopped = true
+            session?.cancel()
+            monitor.changed()
+        }
+    }
+
+    /// Any thread may read it. It does not wait for the store.
+    package var report: ArchiveReport {
+        let (term, snapshot) = (host.leadingTerm, host.snapshot)
+        guard let settings = snapshot.state.settings.archive else { return ArchiveReport() }
+        return monitor.locked {
+            let found = session?.key == ArchiveSession.Key(term: term, settings) ? findings : Findings()
+            var report = ArchiveReport(
+                reachesStore: found.reachesStore, accessFailure: found.accessFailure,
+                damage: opener.damage.first(in: settings)?.error.description)
+            guard term != nil else { return report }
+            let end = archivedEnd(found.tail, settings)
+            let index = end?.index ?? settings.archivedBelow - min(settings.archivedBelow, 1)
+            report.writing = ArchiveReport.Writing(
+                isCompared: found.isCompared, archivedIndex: index, archivedGTIDs: end?.executed ?? settings.purged,
+                lagSeconds: Double(lag.milliseconds(after: index, at: host.uptime)) / 1000,
+                pendingBytes: pendingBytes(after: end, snapshot),
+                failure: found.writerFailure ?? found.keeperFailure, oldestTime: found.oldestTime,
+                conflict: settings.pause == .conflict ? conflict ?? session?.conflict : nil)
+            return report
+        }
+    }
+
+    /// The state after the last entry that the archive has; nil if the nodes have purged what follows it.
+    private func archivedEnd(_ tail: LogState?, _ settings: ArchiveSettings) -> LogState? {
+        if let tail, tail.index >= settings.archivedBelow { return tail }
+        return host.catalog.segment(beginningWith: settings.archivedBelow)?.startState
+    }
+
+    private func pendingBytes(after end: LogState?, _ snapshot: CommittedLog.Snapshot) -> UInt64 {
+        let last = snapshot.state.segment
+        return host.catalog.segments().filter { $0.firstIndex >= end?.segment.firstIndex ?? 0 && $0.firstIndex <= last.firstIndex }
+            .reduce(0) { sum, segment in
+                let size = segment.firstIndex == last.firstIndex ? last.byteCount : segment.byteCount
+                let archived = segment.firstIndex == end?.segment.firstIndex ? end?.segment.byteCount ?? 0 : 0
+                return sum + size - min(archived, size)
+            }
+    }
+
+    // MARK: - Threads
+
+    private var pollMilliseconds: UInt64 { session?.key.term == nil ? Self.otherPollMilliseconds : Self.leaderPollMilliseconds }
+
+    /// Replaces the session if it is over, and measures the lag. The caller holds the monitor.
+    private func follow() {
+        let (term, snapshot) = (host.leadingTerm, host.snapshot)
+        let settings = snapshot.state.settings.archive
+        let key = settings.map { ArchiveSession.Key(term: term, $0) }
+        if key != session?.key {
+            conflict = settings?.pause == .conflict ? conflict ?? session?.conflict : nil
+            session?.cancel()
+            session = key.map { ArchiveSession($0, host: host, opener: opener, logger: logger) }
+            findings = Findings()
+            if let session { startThreads(session) }
+        }
+        guard let settings, term != nil else { return lag = ArchiveLag() }
+        lag.note(visibleIndex: snapshot.visibleIndex, archivedIndex: archivedEnd(findings.tail, settings)?.index ?? 0, at: host.uptime)
+    }
+
+    private func startThreads(_ session: ArchiveSession) {
+        WorkerThread { [self] in
+            var keeper = ArchiveKeeper(session, rules: rules)
+            work(in: session) {
+                keeper.step()
+            } publish: {
+                ($0.keeperFailure, $0.accessFailure) = (keeper.failure, keeper.accessFailure)
+                ($0.reachesStore, $0.oldestTime) = (keeper.reachesStore, keeper.oldestTime)
+            }
+        }.detach()
+        guard session.key.term != nil else { return }
+        WorkerThread { [self] in
+            var writer = ArchiveWriter(session)
+            work(in: session) {
+                guard let decision = writer.decision(), case let step = decision.next, step != .wait else { return false }
+                writer.perform(step, decision)
+                return true
+            } publish: {
+                ($0.isCompared, $0.tail, $0.writerFailure) = (writer.progress.comparedAt != nil, writer.tail, writer.failure)
+            }
+        }.detach()
+    }
+
+    /// - Parameter step: returns whether it has found something to do.
+    private func work(in session: ArchiveSession, step: () -> Bool, publish: (inout Findings) -> Void) {
+        // On Linux this changes only the calling thread.
+        let which = Int32(PRIO_PROCESS.rawValue)
+        setpriority(which, 0, max(getpriority(which, 0), Self.niceness))
+        while !session.isCancelled {
+            let hasWorked = step()
+            monitor.locked {
+                guard self.session === session, !isStopped else { return }
+                publish(&findings)
+                if !hasWorked { _ = monitor.wait(until: .inMilliseconds(pollMilliseconds)) }
+            }
+        }
+    }
+}
