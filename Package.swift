@@ -47,7 +47,19 @@ let package = Package(
         .target(name: "KingbusBinlog", dependencies: ["Common"], swiftSettings: settings),
         .target(name: "Raft", swiftSettings: settings),
         .target(name: "Log", dependencies: ["Common"], swiftSettings: settings),
-        .target(name: "ObjectStore", dependencies: ["Common"], swiftSettings: settings),
+        .target(
+            name: "ObjectStore",
+            dependencies: [
+                "CLibcrypto", "Common", "MySQLClient",
+                .product(name: "AsyncHTTPClient", package: "async-http-client"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: settings
+        ),
+        .target(name: "Archive", dependencies: ["CLibcrypto", "CZstd", "Common", "Log", "ObjectStore"], swiftSettings: settings),
         .target(
             name: "MySQLClient",
             dependencies: [
@@ -110,6 +122,15 @@ let package = Package(
                 .product(name: "NIOTLS", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: settings
+        ),
+        .target(
+            name: "NodeArchive",
+            dependencies: [
+                "Archive", "Common", "Log", "NodeBase", "NodeConsensus", "ObjectStore",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
             ],
             swiftSettings: settings
         ),
@@ -224,6 +245,7 @@ let package = Package(
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
                 "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeFailover",
+                "Archive", "NodeArchive", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -231,7 +253,7 @@ let package = Package(
             swiftSettings: settings
         ),
         .testTarget(name: "MySQLClientTests", dependencies: ["Common", "MySQLClient", "TestSupport"], swiftSettings: settings),
-        .target(name: "TestSupport", dependencies: ["Common", "Log"], path: "Tests/TestSupport", swiftSettings: settings),
+        .target(name: "TestSupport", dependencies: ["Common", "Log", "ObjectStore"], path: "Tests/TestSupport", swiftSettings: settings),
         .testTarget(
             name: "InspectTests",
             dependencies: [
