@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import Synchronization
@@ -23,6 +24,7 @@ package final class MySQLService: Sendable {
     let port: UInt16
     package let logins: Logins
     let budget: ServingBudget
+    let workers: DumpWorkers
     package let definitions: Definitions
     private let started = NIODeadline.now()
     private let handshake: Mutex<ServerHandshake.Configuration?>
@@ -38,13 +40,15 @@ package final class MySQLService: Sendable {
     private let isolation = Mutex(Isolation())
     private static let maxSentOn = 8
     private let source = Mutex<(@Sendable () -> SourceFacts?)?>(nil)
+    private let opener = Mutex<ArchiveOpener?>(nil)
     /// The longest part of a statement in the process list.
     private static let maxShownStatementBytes = 1 << 10
 
     /// - Parameter handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
     package init(
         handshake: ServerHandshake.Configuration?, committed: CommittedLog, catalog: SegmentCatalog, tls: NIOSSLContext, hostname: String,
-        port: UInt16, logins: Logins, budget: ServingBudget, timeIndexFiles: TimeIndexFiles? = nil, logger: Logger
+        port: UInt16, logins: Logins, budget: ServingBudget, timeIndexFiles: TimeIndexFiles? = nil,
+        workers: DumpWorkers = DumpWorkers(), logger: Logger
     ) {
         self.handshake = Mutex(handshake)
         self.committed = committed
@@ -54,6 +58,7 @@ package final class MySQLService: Sendable {
         self.port = port
         self.logins = logins
         self.budget = budget
+        self.workers = workers
         self.logger = logger
         definitions = Definitions(logger: logger)
         timeIndexes = TimeIndexes(files: timeIndexFiles, catalog: catalog, committed: committed) { error in
@@ -116,11 +121,24 @@ package final class MySQLService: Sendable {
         return catalog.segments().filter { $0.startState.epoch > 0 && $0.firstIndex <= visible }
     }
 
-    /// A search in the log as it is now.
+    package func setArchive(_ opener: ArchiveOpener) { self.opener.withLock { $0 = opener } }
+
+    var archive: ArchiveOpener? { opener.withLock { $0 } }
+
+    /// The number of dumps that read the archive now.
+    package var archiveDumpCount: Int { budget.archivePlaces.count }
+
+    /// A search in the log and the archive.
     ///
-    /// - Parameter isOver: whether the search is to be interrupted.
-    package func cutSearch(isOver: @escaping @Sendable () -> Bool) -> CutSearch {
-        CutSearch(catalog, committed.snapshot, timeIndexes, isOver: isOver)
+    /// - Parameters:
+    ///   - snapshot: nil for the log as it is now.
+    ///   - isOver: whether the search is to be interrupted.
+    package func cutSearch(in snapshot: CommittedLog.Snapshot? = nil, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
+        let snapshot = snapshot ?? committed.snapshot
+        guard let archive, let settings = snapshot.state.settings.archive else {
+            return CutSearch(catalog, snapshot, timeIndexes, isOver: isOver)
+        }
+        return CutSearch(catalog, snapshot, timeIndexes, archive: { try archive.open(settings) }, isOver: isOver)
     }
 
     /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone.

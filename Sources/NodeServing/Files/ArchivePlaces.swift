@@ -2,7 +2,7 @@ import NIOCore
 import Synchronization
 
 /// Counts the dumps that read the archive. Each has a thread, and some MB of objects in memory.
-package final class ArchivePlaces: Sendable {
+final class ArchivePlaces: Sendable {
     /// The right to read the archive. It is given back when it is released.
     final class Place: Sendable {
         private let places: ArchivePlaces
@@ -19,7 +19,7 @@ package final class ArchivePlaces: Sendable {
     private let taken = Mutex(0)
 
     /// The number of dumps that read the archive now.
-    package var count: Int { taken.withLock { $0 } }
+    var count: Int { taken.withLock { $0 } }
 
     /// - Returns: nil if all places are taken.
     func take() -> Place? {

@@ -91,7 +91,8 @@ import Testing
             let writer = ObjectWriter(store, timeline: Self.timeline)
             return "\(folder)/\(try writer.writeSegment(segment, contents: contents, index: try indexes.advance(segment)).key)"
         }
-        var settings = ArchiveSettings(url: "file://\(folder)", timeline: .init(id: "\(Self.timeline)", firstIndex: first), purged: GTIDSet())
+        var settings = ArchiveSettings(
+            url: "file://\(folder)", timeline: .init(id: "\(Self.timeline)", firstIndex: first), purged: GTIDSet())
         settings.archivedBelow = fixture.state.segment.firstIndex
         try fixture.change { ($0.featureLevel, $0.archive) = (.five, settings) }
     }
@@ -190,7 +191,7 @@ import Testing
         #expect(try dump(holding("1-4"), from: service).error?.message.contains("purged required") == true)
     }
 
-    @Test func `a dump whose next segment a follower never had can be repeated from the archive`() throws {
+    @Test func `a dump whose next segment a follower never had ends with an error that lets it ask again`() throws {
         try archive()
         let service = try service()
         let reader = try client(service)

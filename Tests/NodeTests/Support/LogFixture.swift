@@ -42,7 +42,7 @@ final class LogFixture {
             snapshot.state = factory.state
             snapshot.visibleIndex = factory.state.visibleIndex
             snapshot.note(entry.header)
-            if entry.header.kind == .segment { snapshot.purged.formUnion(factory.state.lost) }
+            snapshot.notePurged(after: entry.header, in: log.catalog)
         }
     }
 

@@ -31,7 +31,8 @@ final class PortClient {
     static func service(
         _ fixture: LogFixture, requiredPlugin: AuthPlugin? = nil, asksForPassword: Bool = false,
         logins: Logins = Logins(accounts: [user: Account(password: PasswordVerifier(password))], allowsAnyone: false),
-        tls: NIOSSLContext = tls, requiresCertificate: Bool = false, budget: ServingBudget = ServingBudget()
+        tls: NIOSSLContext = tls, requiresCertificate: Bool = false, budget: ServingBudget = ServingBudget(),
+        workers: DumpWorkers = .onCaller
     ) throws -> MySQLService {
         var handshake = try ServerHandshake.Configuration(
             serverVersion: "8.4.0-kingbus", offersTLS: true, requiresTLS: requiresCertificate, requiresCertificate: requiresCertificate,
@@ -39,7 +40,7 @@ final class PortClient {
         handshake.offersSeveralStatements = true
         return MySQLService(
             handshake: handshake, committed: fixture.committed, catalog: fixture.log.catalog, tls: tls, hostname: "n1", port: 3307,
-            logins: logins, budget: budget, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
+            logins: logins, budget: budget, workers: workers, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
     }
 
     init(
@@ -135,6 +136,11 @@ final class PortClient {
         // TLS waits some seconds for the other side to close, too.
         channel.embeddedEventLoop.advanceTime(by: .seconds(10))
     }
+}
+
+extension DumpWorkers {
+    /// An embedded event loop must not be used by other threads.
+    static let onCaller = DumpWorkers { $0() }
 }
 
 extension MySQLService {
