@@ -241,6 +241,15 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .testTarget(
+            name: "ObjectStoreTests",
+            dependencies: [
+                "ObjectStore", "TestSupport",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: settings),
         .testTarget(name: "MySQLClientTests", dependencies: ["Common", "MySQLClient", "TestSupport"], swiftSettings: settings),
         .target(name: "TestSupport", dependencies: ["Common", "Log", "ObjectStore"], path: "Tests/TestSupport", swiftSettings: settings),
         .testTarget(

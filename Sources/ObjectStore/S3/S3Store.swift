@@ -43,8 +43,8 @@ final class S3Store: ObjectStore {
     }
 
     func list(_ query: ListQuery) throws(StoreError) -> ObjectListing {
-        var request = Bucket.Request(kind: .list, action: "list \(url.location(of: query.prefix))", method: "GET")
-        request.query = ListingPage.parameters(of: query, root: root)
+        guard let parameters = ListingPage.parameters(of: query, root: root) else { return ObjectListing() }
+        var request = Bucket.Request(kind: .list, action: "list \(url.location(of: query.prefix))", method: "GET", query: parameters)
         while true {
             let page = try perform(request) { answer throws(StoreError) in
                 let page = try ListingPage(answer.document(named: "ListBucketResult"), for: query, root: root)

@@ -1,4 +1,3 @@
-import Common
 import Foundation
 import ObjectStore
 
@@ -19,13 +18,13 @@ package final class S3Server: Sendable {
     /// Runs the server until its input ends, which is when this process ends in any way.
     private static let keeper = """
         trap '' HUP INT TERM
-        folder=$1
-        shift
-        "$@" >"$folder/log" 2>&1 &
+        folder=$1 port=$2
+        shift 2
+        "$@" run "$folder" "$port" >"$folder/log" 2>&1 &
         read -r _
         kill -KILL $!
         wait
-        rm -rf -- "$folder"
+        rm -rf -- "$folder" /tmp/seaweedfs-*-grpc-"${port%0}"?.sock
         """
 
     package let port: Int
@@ -62,7 +61,8 @@ package final class S3Server: Sendable {
             try await onThread {
                 // moto needs no signature for this, and SeaweedFS creates the bucket with the first object.
                 if !options.isEmpty { _ = HTTPMessage("PUT /\(bucket) HTTP/1.1", headers: ["host": "127.0.0.1"]).send(toPort: server.port) }
-                try store.put("ready", [1])
+                // After its first object, SeaweedFS takes no other one for about 15 seconds.
+                for _ in 1...2 { try store.put("ready", [1]) }
                 return true
             }
         }
@@ -83,15 +83,9 @@ package final class S3Server: Sendable {
         log = folder + "/log"
         _ = fcntl(input.fileHandleForWriting.fileDescriptor, F_SETFD, FD_CLOEXEC)
         let process = Process()
-        process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = ["-c", Self.keeper, "keeper", folder, Self.script] + options + ["run", folder, "\(port)"]
+        process.executableURL = URL(filePath: "/bin/bash")
+        process.arguments = ["-c", Self.keeper, "keeper", folder, "\(port)", Self.script] + options
         (process.standardInput, process.standardOutput, process.standardError) = (input, FileHandle.nullDevice, FileHandle.nullDevice)
         try process.run()
-    }
-}
-
-/// Runs code that blocks, such as calls of a store, on a thread of its own. Swift's pool has too few threads for that.
-package func onThread<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
-    try await withCheckedThrowingContinuation { continuation in WorkerThread { continuation.resume(with: Result(catching: body)) }.detach()
     }
 }

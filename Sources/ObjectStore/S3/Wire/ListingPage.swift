@@ -5,24 +5,28 @@ struct ListingPage: Sendable {
     /// Continues the listing; nil at its end.
     private(set) var token: String?
 
-    /// The parameters of the request.
+    /// The parameters of the request; nil if no name can match.
     ///
     /// - Parameter root: the URL's prefix with a slash at its end, or empty.
-    static func parameters(of query: ListQuery, root: String) -> [String: String] {
+    static func parameters(of query: ListQuery, root: String) -> [String: String]? {
         var parameters = ["list-type": "2", "prefix": root + query.prefix, "max-keys": "\(min(query.limit, ListQuery.pageNames))"]
         if query.groupsFolders { parameters["delimiter"] = "/" }
+        // SeaweedFS ignores the prefix if the start is outside of it.
+        guard let after = query.startAfter, !ObjectNames.precedes(after, query.prefix) else { return parameters }
+        guard after.hasPrefix(query.prefix) else { return nil }
+        guard after != query.prefix || ObjectNames.isValid(after) else { return parameters }
         // Some servers would list the folder again for the objects in it. All their names are before "~".
-        if let after = query.startAfter {
-            parameters["start-after"] = root + after + (query.groupsFolders && after.hasSuffix("/") ? "~" : "")
-        }
+        parameters["start-after"] = root + after + (query.groupsFolders && after.hasSuffix("/") ? "~" : "")
         return parameters
     }
 
     /// - Throws: `badAnswer`, or `refused` if the names are not in order.
     init(_ document: XMLElement, for query: ListQuery, root: String) throws(StoreError) {
         let malformed = StoreError(.badAnswer, "the listing is not complete")
+        /// Empty for a key outside of the prefix.
         func name(_ key: String?) throws(StoreError) -> String {
-            guard let key, key.utf8.starts(with: (root + query.prefix).utf8) else { throw malformed }
+            guard let key else { throw malformed }
+            guard key.utf8.starts(with: (root + query.prefix).utf8) else { return "" }
             return String(decoding: key.utf8.dropFirst(root.utf8.count), as: UTF8.self)
         }
         let start = query.startAfter ?? ""
