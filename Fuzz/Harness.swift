@@ -1,7 +1,7 @@
 import Common
 import Glibc
 
-/// One of the five things that are fuzzed.
+/// One of the things that are fuzzed.
 ///
 /// A target is made anew for every input, so that what an input does depends on its bytes alone and a crash can be replayed.
 protocol Target: SendableMetatype {
@@ -33,6 +33,7 @@ private let target: any Target.Type = {
 
 private let allTargets: [String: any Target.Type] = [
     "events": EventTarget.self, "rows": RowTarget.self, "json": JSONTarget.self, "gtids": GTIDTarget.self, "packets": PacketTarget.self,
+    "s3": S3AnswerTarget.self, "urls": StoreURLTarget.self,
 ]
 
 /// Executions, those past the header, those answered: in the file that `KINGBUS_FUZZ_COUNTS` names, where they outlive a crash and are added
