@@ -54,3 +54,11 @@ BEGIN
         SET transactions = transactions - 1;
     END WHILE;
 END //
+-- Transactions of ten rows. A quarter of each row is random, so that they compress about as well as real ones do.
+CREATE PROCEDURE write_mixed(transactions INT)
+BEGIN
+    WHILE transactions > 0 DO
+        INSERT INTO large (body) SELECT CONCAT(RANDOM_BYTES(200), REPEAT(SHA2(RAND(), 256), 10)) FROM digits;
+        SET transactions = transactions - 1;
+    END WHILE;
+END //
