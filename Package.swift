@@ -59,6 +59,7 @@ let package = Package(
             ],
             swiftSettings: settings
         ),
+        .target(name: "Archive", dependencies: ["CLibcrypto", "CZstd", "Common", "Log", "ObjectStore"], swiftSettings: settings),
         .target(
             name: "MySQLClient",
             dependencies: [
@@ -121,6 +122,15 @@ let package = Package(
                 .product(name: "NIOTLS", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: settings
+        ),
+        .target(
+            name: "NodeArchive",
+            dependencies: [
+                "Archive", "Common", "Log", "NodeBase", "NodeConsensus", "ObjectStore",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
             ],
             swiftSettings: settings
         ),
@@ -235,6 +245,7 @@ let package = Package(
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
                 "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeFailover",
+                "Archive", "NodeArchive", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
