@@ -20,6 +20,27 @@ import Testing
         ])
     func forms(text: String) throws { #expect(try microseconds(text) == 1_767_618_307_000_000) }
 
+    // Now is 2027-01-15T08:00:00Z.
+    @Test(
+        "a time of day is the last such time",
+        arguments: [
+            ("7:05", "UTC", "2027-01-15T07:05:00Z"), ("08:00", "UTC", "2027-01-15T08:00:00Z"),
+            ("14:05:07.5", "UTC", "2027-01-14T14:05:07.5Z"),
+            ("08:30", "Europe/Berlin", "2027-01-15T07:30:00Z"), ("2:05 pm", "-10:00", "2027-01-15T00:05:00Z"),
+            ("16:00+09:00", "UTC", "2027-01-15T07:00:00Z"),
+        ])
+    func timeOfDay(text: String, zone: String, moment: String) throws {
+        #expect(try microseconds(text, zone: zone) == microseconds(moment))
+        #expect(TimeText.isTimeOfDay(text) && !TimeText.isTimeOfDay(moment))
+    }
+
+    @Test("a time of day is refused if clocks were just set back over it")
+    func repeatedTimeOfDay() throws {
+        // It is 02:10 for the second time.
+        let now = Date(timeIntervalSince1970: Double(try microseconds("2026-10-25T01:10:00Z") / 1_000_000))
+        #expect(throws: TimeText.ParseError.self) { try TimeText(timeZone: "Europe/Berlin", now: now).microseconds("02:50") }
+    }
+
     @Test(
         "a time before now may have any unit",
         arguments: [("-1h30m", 5400), ("-90min", 5400), ("-2 hours", 7200), ("2 hours ago", 7200), ("-1.5h", 5400), ("\u{2013}1d", 86400)])

@@ -83,6 +83,9 @@ public final class SampleDirectory {
         entries.append(entry)
     }
 
+    /// The last entry that was appended.
+    public var lastIndex: UInt64 { state.index }
+
     private var envelope: EventEnvelope { EventEnvelope(timestamp: 1_700_000_000, serverID: 1, checksum: checksum) }
 
     public var xid: [UInt8] { envelope.commit }
