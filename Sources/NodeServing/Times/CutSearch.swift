@@ -1,3 +1,4 @@
+import Archive
 import Common
 import Log
 import NodeConsensus
@@ -8,11 +9,11 @@ package struct Cut: Sendable {
     package let transaction: FoundTransaction?
     /// Every transaction before the cut, also the purged ones.
     package let executed: GTIDSet
-    /// Where it was found: the number of the segment in the search, and that of the mark.
-    fileprivate let place: (segment: Int, mark: Int)?
+    /// Where it was found: the segment, and the number of the mark.
+    fileprivate let place: (segment: IndexedSegment, mark: Int)?
 }
 
-/// Finds a cut in the log as it was at one moment. All methods block while they read.
+/// Finds a cut in the log as it was at one moment, and in the archive before it. All methods block while they read.
 ///
 ///     let search = CutSearch(catalog, committed.snapshot, indexes)
 ///     let cut = try search.cut(at: time)
@@ -26,21 +27,35 @@ package struct CutSearch: Sendable {
     private let segments: [Segment]
     private let snapshot: CommittedLog.Snapshot
     private let indexes: TimeIndexes
+    /// The archive's segments before the node's first one; nil if there are none, or if some are missing in between.
+    private let archive: (settings: ArchiveSettings, open: @Sendable () throws -> ArchiveStore)?
     private let isOver: @Sendable () -> Bool
 
-    /// - Parameter isOver: asked after each step of making an index. If it returns true, the search throws ``Interruption``.
+    /// - Parameters:
+    ///   - archive: opens the store of the snapshot's archive, if the search needs it; nil to search only the node's log.
+    ///   - isOver: asked after each step of making an index. If it returns true, the search throws ``Interruption``.
     package init(
         _ catalog: SegmentCatalog, _ snapshot: CommittedLog.Snapshot, _ indexes: TimeIndexes,
-        isOver: @escaping @Sendable () -> Bool = { false }
+        archive: (@Sendable () throws -> ArchiveStore)? = nil, isOver: @escaping @Sendable () -> Bool = { false }
     ) {
         segments = catalog.segments().filter { $0.firstIndex <= snapshot.visibleIndex }
         self.snapshot = snapshot
         self.indexes = indexes
         self.isOver = isOver
+        if let archive, var settings = snapshot.state.settings.archive, let first = segments.first?.firstIndex, settings.floor < first,
+            first <= settings.archivedBelow
+        {
+            settings.archivedBelow = first
+            self.archive = (settings, archive)
+        } else {
+            self.archive = nil
+        }
     }
 
-    /// The transactions that the search cannot find, because the log has purged them or never had them.
-    package var purged: GTIDSet { (segments.first?.startState.executed ?? GTIDSet()).union(snapshot.state.lost) }
+    /// The transactions that the search cannot find, because they are purged, or the log never had them.
+    package var purged: GTIDSet {
+        (archive?.settings.purged ?? segments.first?.startState.executed ?? GTIDSet()).union(snapshot.state.lost)
+    }
 
     /// The cut after the last transaction.
     package var end: Cut { Cut(transaction: nil, executed: snapshot.state.executed, place: nil) }
@@ -50,15 +65,17 @@ package struct CutSearch: Sendable {
     /// - Parameters:
     ///   - time: in microseconds since 1970.
     ///   - held: the search begins in the segment in which a dump for this set would begin; nil for the first segment.
-    /// - Throws: ``LogError`` if the log cannot be read or is damaged; ``Interruption``.
+    /// - Throws: ``LogError`` or ``ArchiveError`` if a segment cannot be read or is damaged; ``Interruption``.
     package func cut(at time: UInt64, after held: GTIDSet? = nil) throws -> Cut {
-        let first = held.flatMap { held in segments.lastIndex { $0.startState.executed.isSubset(of: held) } } ?? 0
-        for number in segments.indices.dropFirst(first) {
-            let segment = try open(number)
-            for (mark, content) in segment.index.marks.enumerated() where content.mayHave(since: time, until: nil) {
-                if let cut = try cut(in: segment, (number, mark), where: { $0.time >= time }) { return cut }
+        let first = held.flatMap { held in segments.lastIndex { $0.startState.executed.isSubset(of: held) } }
+        if first == nil, let catalog = try archiveCatalog() {
+            var from = try held.flatMap { held in try catalog.lastSegment { $0.executed.isSubset(of: held) } }?.name.firstIndex ?? 0
+            while let archived = try catalog.firstSegment(reaching: time, from: from) {
+                if let cut = try cut(at: time, in: open(archived)) { return cut }
+                from = archived.end.index + 1
             }
         }
+        for segment in segments.dropFirst(first ?? 0) { if let cut = try cut(at: time, in: open(segment)) { return cut } }
         return end
     }
 
@@ -66,22 +83,25 @@ package struct CutSearch: Sendable {
     ///
     /// - Throws: as ``cut(at:after:)``.
     package func cut(before gtid: GTID) throws -> Cut? {
-        guard snapshot.state.executed.contains(gtid), let number = segments.lastIndex(where: { !$0.startState.executed.contains(gtid) })
-        else { return nil }
-        let segment = try open(number)
+        guard snapshot.state.executed.contains(gtid), !purged.contains(gtid) else { return nil }
+        let local = try segments.last { !$0.startState.executed.contains(gtid) }.map(open)
+        guard let segment = try local ?? archiveCatalog()?.lastSegment(whereStart: { !$0.executed.contains(gtid) }).map(open) else {
+            return nil
+        }
         let marks = segment.index.marks
         guard let mark = marks.firstIndex(where: { $0.gtids.contains(gtid) }) ?? marks.indices.last else { return nil }
-        return try cut(in: segment, (number, mark), where: { $0.gtid == gtid })
+        return try cut(in: segment, mark: mark) { $0.gtid == gtid }
     }
 
     /// The last transaction before a cut of this search; nil if there is none, or if it is purged.
     ///
     /// - Throws: as ``cut(at:after:)``.
     package func transaction(before cut: Cut) throws -> FoundTransaction? {
-        for number in segments.indices.prefix(cut.place.map { $0.segment + 1 } ?? .max).reversed() {
-            let segment = try open(number)
-            let count = cut.place.flatMap { $0.segment == number ? $0.mark + 1 : nil } ?? .max
-            for mark in segment.index.marks.indices.prefix(count).reversed() where segment.index.marks[mark].times != nil {
+        guard !cut.executed.isSubset(of: purged) else { return nil }
+        var next = try cut.place?.segment ?? segments.last.map(open)
+        var markCount = cut.place.map { $0.mark + 1 } ?? .max
+        while let segment = next {
+            for mark in segment.index.marks.indices.prefix(markCount).reversed() where segment.index.marks[mark].times != nil {
                 var last: FoundTransaction?
                 try segment.forEachTransaction(ofMark: mark) { transaction in
                     guard transaction.gtid != cut.transaction?.gtid else { return false }
@@ -90,29 +110,57 @@ package struct CutSearch: Sendable {
                 }
                 if let last { return last }
             }
+            (next, markCount) = (try open(before: segment.segment), .max)
         }
         return nil
     }
 
-    private func cut(
-        in segment: IndexedSegment, _ place: (segment: Int, mark: Int), where isAtCut: (FoundTransaction) -> Bool
-    ) throws(LogError) -> Cut? {
-        var executed = segment.index.state(atMark: place.mark, after: segment.segment.startState).executed
+    private func cut(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> Cut? {
+        for (number, mark) in segment.index.marks.enumerated() where mark.mayHave(since: time, until: nil) {
+            if let cut = try cut(in: segment, mark: number, where: { $0.time >= time }) { return cut }
+        }
+        return nil
+    }
+
+    private func cut(in segment: IndexedSegment, mark: Int, where isAtCut: (FoundTransaction) -> Bool) throws(LogError) -> Cut? {
+        var executed = segment.index.state(atMark: mark, after: segment.segment.startState).executed
         var found: FoundTransaction?
-        try segment.forEachTransaction(ofMark: place.mark) { transaction in
+        try segment.forEachTransaction(ofMark: mark) { transaction in
             if isAtCut(transaction) { found = transaction } else { executed.insert(transaction.gtid) }
             return found == nil
         }
-        return found.map { Cut(transaction: $0, executed: executed, place: place) }
+        return found.map { Cut(transaction: $0, executed: executed, place: (segment, mark)) }
     }
 
-    private func open(_ number: Int) throws -> IndexedSegment {
-        let segment = segments[number]
+    // MARK: - Segments
+
+    private func archiveCatalog() throws -> ArchiveCatalog? {
+        guard let archive else { return nil }
+        var catalog = try ArchiveCatalog(archive.open(), settings: archive.settings)
+        catalog.following = segments.first?.startState
+        return catalog
+    }
+
+    /// The segment before another one; nil if it is purged.
+    private func open(before segment: Segment) throws -> IndexedSegment? {
+        let index = segment.startState.segment.firstIndex
+        if let local = segments.last(where: { $0.firstIndex == index }) { return try open(local) }
+        guard let archive, index >= archive.settings.floor else { return nil }
+        return try (archiveCatalog()?.segment(beginningWith: index)).map(open)
+    }
+
+    private func open(_ segment: Segment) throws -> IndexedSegment {
         while true {
             if let index = try indexes.advance(segment, through: snapshot.state) {
                 return IndexedSegment(segment: segment, index: index, visibleIndex: snapshot.visibleIndex)
             }
             if isOver() { throw Interruption() }
         }
+    }
+
+    private func open(_ archived: ArchivedSegment) throws -> IndexedSegment {
+        // If the trailer's index is of another version, the work is lost with an interruption. So there is none.
+        let index = try archived.trailer.index ?? indexes.index(ofWhole: archived.segment, before: archived.end)
+        return IndexedSegment(segment: archived.segment, index: index, visibleIndex: snapshot.visibleIndex)
     }
 }

@@ -64,6 +64,15 @@ package final class TimeIndexes: Sendable {
         }
     }
 
+    /// Reads a closed segment that is not in the node's log. Its index is not kept.
+    ///
+    /// - Parameter next: the state that the next segment begins with.
+    func index(ofWhole segment: Segment, before next: LogState) throws(LogError) -> TimeIndex {
+        var builder = TimeIndexBuilder(markDistance: markDistance)
+        while builder.verifier.byteCount < segment.byteCount { try read(segment, upTo: segment.byteCount, into: &builder) }
+        return try complete(builder, of: segment, before: next)
+    }
+
     private func read(_ segment: Segment, upTo end: UInt64, into builder: inout TimeIndexBuilder) throws(LogError) {
         let offset = builder.verifier.byteCount
         guard offset < end else { return }

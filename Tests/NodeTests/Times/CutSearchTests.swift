@@ -1,3 +1,4 @@
+import Archive
 import ClusterAPI
 import Common
 import Foundation
@@ -7,6 +8,7 @@ import NodeAdmin
 import NodeConsensus
 import NodePeers
 import NodeServing
+import ObjectStore
 import TestSupport
 import Testing
 
@@ -18,6 +20,7 @@ private final class OpenedLog {
     let log: Log
     let committed: CommittedLog
     let indexes: TimeIndexes
+    private var archive: (settings: ArchiveSettings, store: ArchiveStore)?
 
     init(seed: UInt64, _ files: UnorderedLog.Indexes = .missing, markDistance: UInt64 = UnorderedLog.markDistance) throws {
         sample = try UnorderedLog(seed: seed)
@@ -31,7 +34,32 @@ private final class OpenedLog {
     deinit { log.stop() }
 
     func locate(_ target: LocateTarget, after held: GTIDSet? = nil) throws -> LocateAnswer {
-        try LocateAnswer(target, after: held, CutSearch(log.catalog, committed.snapshot, indexes))
+        var snapshot = committed.snapshot
+        snapshot.state.settings.archive = archive?.settings
+        let store = archive?.store
+        return try LocateAnswer(target, after: held, CutSearch(log.catalog, snapshot, indexes, archive: { try #require(store) }))
+    }
+
+    /// Stores the closed segments from one on in a folder, and purges the log up to another one.
+    ///
+    /// - Returns: the paths of the objects.
+    @discardableResult
+    func archive(from first: Int, keepingFrom kept: Int) throws -> [String] {
+        let (segments, folder) = (log.catalog.segments(), sample.directory.folder.path("archive"))
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
+        let store = ArchiveStore(store: try StoreURL(parsing: "file://\(folder)").open(StoreOptions()), keys: .none)
+        let timeline = TimelineID(beganAt: 1_700_000_000, random: 1)
+        let names = try segments.dropLast().dropFirst(first).map { segment in
+            let contents = try #require(log.catalog.closedSegment(at: segment.firstIndex)).contents
+            return try ObjectWriter(store, timeline: timeline).writeSegment(segment, contents: contents)
+        }
+        var settings = ArchiveSettings(
+            url: "file://\(folder)", timeline: .init(id: "\(timeline)", firstIndex: segments[first].firstIndex),
+            purged: segments[first].startState.executed)
+        settings.archivedBelow = segments[segments.count - 1].firstIndex
+        archive = (settings, store)
+        log.catalog.purge(below: segments[kept].firstIndex)
+        return names.map { "\(folder)/\($0.key)" }
     }
 
     /// The number of closed segments whose index file is sound.
@@ -93,6 +121,31 @@ private final class OpenedLog {
         let oldest = try opened.locate(.time(1))
         #expect(
             oldest.previous == nil && oldest.gtidSetBefore == oldest.purgedGTIDSet && oldest.purgedGTIDSet == "\(kept.startState.executed)")
+    }
+
+    @Test(arguments: [2, 3])
+    func `the archive gives the same answers as the segments that were purged`(kept: Int) throws {
+        let opened = try OpenedLog(seed: 7)
+        let (all, held) = (opened.sample.transactions, opened.log.catalog.segments()[1].startState.executed)
+        try opened.archive(from: 0, keepingFrom: kept)
+        for time in opened.sample.times(25) {
+            opened.expect(try opened.locate(.time(time)), isBefore: all.firstIndex { $0.time >= time } ?? all.count)
+        }
+        for (number, transaction) in all.enumerated() { opened.expect(try opened.locate(.gtid(transaction.gtid)), isBefore: number) }
+        opened.expect(try opened.locate(.time(1), after: held), isBefore: Int(held.count))
+        #expect(try opened.locate(.end).purgedGTIDSet == "")
+    }
+
+    @Test func `what is before the archive is purged, and a missing object is never passed`() throws {
+        let opened = try OpenedLog(seed: 7)
+        let sets = opened.log.catalog.segments().map(\.startState.executed)
+        let objects = try opened.archive(from: 1, keepingFrom: 3)
+        let oldest = try opened.locate(.time(1))
+        #expect(oldest.previous == nil && oldest.gtidSetBefore == "\(sets[1])" && oldest.purgedGTIDSet == "\(sets[1])")
+        try FileManager.default.removeItem(atPath: objects[0])
+        #expect(#expect(throws: ArchiveError.self) { try opened.locate(.time(1)) }?.code == .missing)
+        // This search begins in the node's log.
+        opened.expect(try opened.locate(.time(.max), after: sets[3]), isBefore: opened.sample.transactions.count)
     }
 
     @Test func `the index of the last segment grows with it, and has only what is committed`() throws {
