@@ -3,6 +3,7 @@ import Common
 import Foundation
 import Log
 import NIOCore
+import NIOEmbedded
 import NodeArchive
 import ObjectStore
 import Synchronization

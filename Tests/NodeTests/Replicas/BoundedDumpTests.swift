@@ -1,11 +1,14 @@
+import ClusterAPI
 import Common
 import Foundation
 import Log
 import NIOCore
+import NIOEmbedded
 import TestSupport
 import Testing
 
 @testable import NodeBase
+@testable import NodeConsensus
 @testable import NodeServing
 @testable import kingbus_node
 

@@ -1,7 +1,7 @@
 import Common
-import NodeBase
 import Testing
 
+@testable import NodeBase
 @testable import NodeServing
 
 @Suite struct LoginNameTests {
