@@ -230,6 +230,7 @@ let package = Package(
             name: "IntegrationTests",
             dependencies: ["BinlogInput", "Common", "CZlib", "TestSupport", .product(name: "Yams", package: "Yams")],
             exclude: ["Clients/Python", "Inspection/SQL"], swiftSettings: settings),
+        .testTarget(name: "ArchiveTests", dependencies: ["Archive", "Common", "Log", "ObjectStore", "TestSupport"], swiftSettings: settings),
         .testTarget(name: "LogTests", dependencies: ["Common", "Log", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "SimulationTests",

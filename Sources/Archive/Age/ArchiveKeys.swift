@@ -43,7 +43,8 @@ package struct ArchiveKeys: Equatable, Sendable {
         for (number, line) in text.split(separator: lineEnd, omittingEmptySubsequences: false).enumerated() {
             // Files that were joined have byte-order marks inside, and text that was pasted has spaces of all kinds.
             let word = line.prefix { $0 != UInt8(ascii: "#") }.filter { $0 > UInt8(ascii: " ") && $0 < 0x7f }
-            if word.isEmpty { continue }
+            // age-keygen also prints the public key, and a copy from the terminal has that line.
+            if word.isEmpty || word.starts(with: "Publickey:".utf8) { continue }
             guard let secret = Bech32.decode(word, prefix: Self.secretPrefix).map({ SecretBytes($0) }), secret.count == X25519.byteCount
             else {
                 throw Problem(description: "line \(number + 1) \(Self.misfit(word))")
@@ -57,7 +58,7 @@ package struct ArchiveKeys: Equatable, Sendable {
     /// What a line is that is not a key.
     private static func misfit(_ word: some Sequence<UInt8>) -> String {
         func begins(_ prefixes: String...) -> Bool { prefixes.contains { word.starts(with: $0.utf8) } }
-        if begins("age1", "Publickey:") {
+        if begins("age1") {
             return "is a public key; the archive also needs to decrypt, so give the file that age-keygen wrote"
         }
         if begins("age-encryption.org", "-----BEGINAGE") { return "begins an encrypted file; decrypt the key file with age -d first" }

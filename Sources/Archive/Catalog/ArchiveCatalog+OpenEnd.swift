@@ -44,7 +44,8 @@ extension ArchiveCatalog {
         return OpenEnd(catalog: fixed, lastSegment: last, tails: tails, hole: hole)
     }
 
-    private func tail(_ pieces: [PieceName]) throws(ArchiveError) -> ArchivedTail? {
+    /// Opens the pieces of one segment; nil if none begins with its first byte.
+    func tail(_ pieces: [PieceName]) throws(ArchiveError) -> ArchivedTail? {
         let index = pieces[0].firstIndex
         let growing = ArchiveCatalog(archive, lineage: lineage, indexes: 0 ..< .max, isRecorded: false)
         let file = PiecedFile(pieces, in: archive) { () throws(ArchiveError) in

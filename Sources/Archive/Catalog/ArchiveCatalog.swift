@@ -12,7 +12,7 @@ import Log
 ///
 /// A reader enters a segment only if it continues the chain, so a missing object or one of another history is never passed. All calls block.
 package struct ArchiveCatalog: Sendable {
-    /// So many later segments are followed to decide between two objects with the same first index.
+    /// How far the log is followed to decide between two objects with the same first index. It is even.
     private static let maxBranchLength = 16
 
     package let archive: ArchiveStore
@@ -124,50 +124,53 @@ package struct ArchiveCatalog: Sendable {
 
     // MARK: - Objects with the same first index
 
-    /// Opens the object that continues `previous`. If two histories have parted inside the segment, it is the one that goes on longer.
+    /// Opens the object that continues `previous`. If two histories have parted inside the segment, both objects do. Then it is the one after which
+    /// the log goes on longer.
     private func choose(from names: [SegmentName], after previous: LogState?) throws(ArchiveError) -> ArchivedSegment? {
-        if names.count == 1 {
-            let segment = try archive.open(names[0])
-            return previous.map(segment.segment.continues) ?? true ? segment : nil
-        }
-        var best: (segment: ArchivedSegment, length: Int)?
-        var problem: ArchiveError?
-        var isTie = false
-        for name in names where name.chain != best?.segment.name.chain {
+        var segments: [ArchivedSegment] = []
+        var unreadable: [ShortChain: ArchiveError] = [:]
+        // Names with the same chain are copies, such as a plain and an encrypted one.
+        for name in names where !segments.contains(where: { $0.name.chain == name.chain }) {
             do {
                 let segment = try archive.open(name)
-                guard previous.map(segment.segment.continues) ?? true else { continue }
-                let length = try branchLength(after: segment.end, limit: Self.maxBranchLength)
-                if length == best?.length { isTie = true }
-                if length > best?.length ?? -1 { (best, isTie) = ((segment, length), false) }
+                if previous.map(segment.segment.continues) ?? true { segments.append(segment) }
+                unreadable[name.chain] = nil
             } catch {
                 guard error.isDamage else { throw error }
-                problem = error
+                unreadable[name.chain] = error
             }
         }
-        // An object that cannot be read may be the right one, unless it is a copy or the log goes on after another one.
-        if let problem, best?.length ?? 0 == 0, best == nil || names.contains(where: { $0.chain != best?.segment.name.chain }) {
-            throw problem
+        if segments.count <= 1, unreadable.isEmpty { return segments.first }
+        let lengths = try segments.map { segment throws(ArchiveError) in try branchLength(after: segment.end, limit: Self.maxBranchLength) }
+        let longest = lengths.max() ?? 0
+        // An object that cannot be read may be the right one, unless the log goes on after another one.
+        if longest == 0, let error = names.lazy.compactMap({ unreadable[$0.chain] }).first { throw error }
+        let best = zip(segments, lengths).filter { $1 == longest }.map(\.0)
+        guard best.count == 1 else {
+            let reason = "another cluster has stored this segment as \(best[1].name.key); delete the object of the wrong one"
+            throw ArchiveError(.ambiguous, best[0].file.path, reason)
         }
-        if let best, isTie {
-            throw ArchiveError(
-                .ambiguous, best.segment.file.path, "two clusters have each stored this segment; delete the object of the wrong one")
-        }
-        return best?.segment
+        return best[0]
     }
 
-    /// How many closed segments continue a log, up to `limit`. A log that reaches the end of the recorded segments has them all.
+    /// How far a log goes on, up to `limit`: 2 for each closed segment, and 1 for pieces after them. A log that reaches the end of the recorded
+    /// segments goes on to the limit.
     private func branchLength(after end: LogState, limit: Int) throws(ArchiveError) -> Int {
         let index = end.index + 1
+        guard limit > 0 else { return 0 }
         if isRecorded, index >= indexes.upperBound {
             return index == indexes.upperBound && following?.chain ?? end.chain == end.chain ? limit : 0
         }
         var longest = 0
-        for name in limit > 0 ? try names(at: index) : [] {
+        for name in try names(at: index) {
             let next = try archive.open(name)
-            if next.segment.continues(end) { longest = max(longest, 1 + (try branchLength(after: next.end, limit: limit - 1))) }
+            if next.segment.continues(end) { longest = max(longest, 2 + (try branchLength(after: next.end, limit: limit - 2))) }
         }
-        return longest
+        guard longest == 0 else { return longest }
+        for piece in try archive.list(PieceName.self, in: timeline.id, index..<index + 1) where piece.name.bytes.lowerBound == 0 {
+            if try tail([piece.name])?.segment.continues(end) == true { return 1 }
+        }
+        return 0
     }
 }
 
