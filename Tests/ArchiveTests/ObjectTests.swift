@@ -50,7 +50,7 @@ import Testing
                 guard header.kind == .events else { continue }
                 while try reader.verifyPayload() > 0 {}
                 while reader.payloadRemaining > 0 { try reader.withPayload { $0.byteCount } }
-                if header.index == 3 { #expect(sample.store.with { $0.reads.count } == 3) }
+                if header.index == 6 { #expect(sample.store.with { $0.reads.count } == 3) }
             }
         }
         #expect(reader.header?.index == log.starts[1].index && reads.allSatisfy { $0.byteCount <= 2 << 20 })
