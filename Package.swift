@@ -167,6 +167,7 @@ let package = Package(
             dependencies: [
                 "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeAdmin", "NodeBase", "NodeConsensus", "NodeFailover",
                 "NodePeers", "NodeServing", "NodeUpstream", "Raft", "ToolArguments", "CMalloc", argumentParser,
+                "Archive", "NodeArchive", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -182,6 +183,7 @@ let package = Package(
             name: "kingbus-ctl",
             dependencies: [
                 "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "Archive", "ObjectStore",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
@@ -222,7 +224,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover", "NodeAdmin",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover", "NodeAdmin", "NodeArchive",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),

@@ -71,6 +71,12 @@ package protocol AdminBackend: Sendable {
     func setRetention(_ change: RetentionChange) async throws(AdminError) -> RetentionAnswer
     func purge(_ request: PurgeRequest) async throws(AdminError) -> PurgeAnswer
 
+    func archiveAnswer() async -> ArchiveAnswer
+    func setArchive(_ change: ArchiveChange) async throws(AdminError) -> ArchiveAnswer
+    func turnArchiveOff() async throws(AdminError) -> ArchiveAnswer
+    func resumeArchive(_ resumption: ArchiveResumption) async throws(AdminError) -> ArchiveAnswer
+    func purgeArchive(_ request: ArchivePurgeRequest) async throws(AdminError) -> PurgeAnswer
+
     func consumersAnswer() async -> ConsumersAnswer
     func addConsumer(_ addition: ConsumerAddition) async throws(AdminError) -> ConsumersAnswer
     func removeConsumer(_ name: String) async throws(AdminError) -> ConsumersAnswer
@@ -93,7 +99,7 @@ enum AdminRoutes {
         }
         return [
             cluster(node), members(node), upstream(node), servers(node), failover(node), retention(node), consumers(node), users(node),
-            controls(node), probes(node), [description],
+            archive(node), controls(node), probes(node), [description],
         ].flatMap(\.self)
     }
 

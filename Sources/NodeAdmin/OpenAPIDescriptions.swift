@@ -4,7 +4,8 @@ enum OpenAPIDescriptions {
     static func text(of field: String, in schema: String) -> String? { texts["\(schema).\(field)"] ?? texts[field] }
 
     /// By field, or by object and field if the field means something else there.
-    private static let texts = Dictionary([cluster, log, servers, controls, access].joined().map { ($0.key, $0.value) }) { first, _ in first
+    private static let texts = Dictionary([cluster, log, servers, controls, access, archive].joined().map { ($0.key, $0.value) }) {
+        first, _ in first
     }
 
     private static let cluster = [

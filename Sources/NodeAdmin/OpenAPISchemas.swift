@@ -64,7 +64,7 @@ private final class ObjectNotes: Decoder {
     let userInfo: [CodingUserInfoKey: Any] = [:]
 
     /// Keys of answers that the node sends only for some requests.
-    private static let occasional: Set = ["Failover.plan"]
+    private static let occasional: Set = ["Failover.plan", "Status.archive"]
 
     init(schemas: OpenAPISchemas) { self.schemas = schemas }
 

@@ -65,6 +65,15 @@ groups:
           summary: "The log that {{ $labels.consumer }} needs may soon be purged."
           runbook: docs/monitoring.md#kingbusconsumerbehind
 
+      - alert: KingbusArchiveBehind
+        # The nodes' own alert allows for a long --interval.
+        expr: max by (job) (kingbus_archive_lag_seconds) > 0 and on (job) kingbus_alerts{code=~"archive_behind|archive_paused"} > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge their logs."
+          runbook: docs/monitoring.md#kingbusarchivebehind
+
       - alert: KingbusDiskFillsUp
         expr: >-
           kingbus_disk_free_bytes < 2 * kingbus_disk_minimum_free_bytes

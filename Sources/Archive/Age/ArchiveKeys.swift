@@ -1,4 +1,5 @@
 import Common
+import Glibc
 
 /// The keys of an archive, from files of `age-keygen`. The first one encrypts, and all decrypt. Without keys, objects are not encrypted.
 ///
@@ -52,6 +53,19 @@ package struct ArchiveKeys: Equatable, Sendable {
         }
         guard !keys.isEmpty else { throw Problem(description: "the file has no key; make one with age-keygen") }
         try self.init(distinct: keys)
+    }
+
+    /// Reads a file or a pipe as ``init(keyFile:)`` does.
+    ///
+    /// - Throws: ``Problem`` with a phrase that begins with the path.
+    package init(file path: String) throws(Problem) {
+        func unreadable() -> Problem { Problem(description: "\(path) cannot be read: \(String(cString: strerror(errno)).lowercased())") }
+        guard let file = fopen(path, "re") else { throw unreadable() }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: Self.maxFileBytes + 1)
+        let count = fread(&bytes, 1, bytes.count, file)
+        guard ferror(file) == 0 else { throw unreadable() }
+        do { try self.init(keyFile: bytes[..<count]) } catch { throw Problem(description: "\(path): \(error)") }
     }
 
     /// What a line is that is not a key.

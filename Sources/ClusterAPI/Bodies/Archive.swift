@@ -102,6 +102,17 @@ package struct ArchiveAccess: Codable, Hashable, Sendable {
     }
 }
 
+/// A change of the archive, with its body.
+package enum ArchiveRequest: Hashable, Sendable {
+    /// The code of the error with which the leader answers while it waits for the store. The same request then gets the result.
+    package static let workingCode: String = "archive_working"
+
+    case set(ArchiveChange)
+    case off
+    case resume(ArchiveResumption)
+    case purge(ArchivePurgeRequest)
+}
+
 /// The body of `PUT /v1/archive`. A setting that is left out stays as it is.
 package struct ArchiveChange: RequestParameters {
     /// Required if the cluster has no archive yet.

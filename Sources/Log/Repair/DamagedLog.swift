@@ -11,6 +11,8 @@ public final class DamagedLog: Sendable {
     public let commitIndex: UInt64
     /// The state after the newest sound segment entry. It has the members, as this node last knew them for certain.
     public let state: LogState
+    /// The last settings in the newest sound segment, committed or not.
+    package let settings: ClusterSettings
     /// The required contents of a closed segment's file that is missing, truncated, or damaged at its beginning. Nil if there is no such
     /// file: other damage cannot be repaired from other members.
     public let contents: ClosedSegment?
@@ -49,6 +51,7 @@ public final class DamagedLog: Sendable {
         }
         contents = damaged
         state = newest.state
+        settings = tail.state.settings
         for index in files.reversed() where index >= beginning && index < damaged?.firstIndex ?? 0 {
             if let earlier = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, fileSystem) { sound.append(earlier) }
         }

@@ -64,6 +64,7 @@ function render() {
   fill("servers", serverSection(status));
   fill("history", historySection());
   fill("log", logSection(status));
+  fill("archive", archiveSection(status));
   fill("consumers", consumerSection());
   renderReaders();
   fill("refused", refusedSection(status));

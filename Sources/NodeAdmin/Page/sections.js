@@ -143,6 +143,22 @@ function logSection({ members, node, executed_gtid_set: executed, purged_gtid_se
   return [h("h2", {}, "Log"), h("dl", {}, list)];
 }
 
+function archiveSection({ archive }) {
+  if (!archive) return null;
+  const { state, url, segments, oldest_time: oldest, lag_seconds: behind, pending_bytes: pending, keys, nodes } = archive;
+  const limits = [archive.retain_bytes && bytes(archive.retain_bytes), archive.retain_age && time(archive.retain_age)].filter(limit => limit);
+  const reaching = nodes.filter(node => node.reaches_store).length;
+  const level = { writing: null, comparing: null, unknown: "warn" }[state];
+  const rows = [
+    ["State", h("span", { class: level === undefined ? "bad" : level }, sentence(state))],
+    ["Store", [url.split("?")[0], h("small", {}, joined(keys > 0 && "encrypted", `reached by ${reaching} of ${plural(nodes.length, "node")}`))]],
+    ["Size", `${bytes(archive.bytes)} in ${plural(segments, "file")}`],
+    ["Reaches back", oldest ? age(oldest) : "unknown"],
+    ["Is behind", behind == null ? "unknown" : joined(time(behind), pending && bytes(pending))],
+    ["Is kept", limits.length ? `at most ${limits.join(" and ")}` : "without a limit"]];
+  return [h("h2", {}, "Archive"), h("dl", {}, rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))))];
+}
+
 function refusedSection({ refused }) {
   if (!refused?.length) return null;
   const [shown, more] = shortened("refused", refused, MOST_ROWS), title = "Refused in the last hour";

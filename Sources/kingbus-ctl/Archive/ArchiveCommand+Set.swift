@@ -1,6 +1,8 @@
+import Archive
 import ArgumentParser
 import ClusterAPI
 import Common
+import ObjectStore
 
 extension ArchiveCommand {
     struct Set: CtlCommand {
@@ -27,6 +29,20 @@ extension ArchiveCommand {
 
         @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
         var url: String?
+
+        @Option(
+            help: ArgumentHelp(
+                "A file in the format of ~/.aws/credentials. The cluster stores the access key, encrypted.", valueName: "file"),
+            completion: .file())
+        var credentialsFile: String?
+
+        @Flag(help: "Remove the stored credentials. Each node then uses those of its own environment.")
+        var noCredentials = false
+
+        @Option(
+            help: ArgumentHelp("A file of age-keygen. Its first key encrypts new objects; earlier keys are kept.", valueName: "file"),
+            completion: .file())
+        var keyFile: String?
 
         @Option(
             help: ArgumentHelp("Upload new transactions this often. (default: 5s)", valueName: "time"), transform: AgeAmount.init(typed:))
@@ -56,6 +72,13 @@ extension ArchiveCommand {
         @Flag(help: "Allow an endpoint on another machine without TLS.")
         var insecure = false
 
+        func validate() throws {
+            guard credentialsFile == nil || !noCredentials else {
+                throw ValidationError("Give either --credentials-file or --no-credentials")
+            }
+            do throws(StoreError) { _ = try url.map(StoreURL.init(parsing:)) } catch { throw ValidationError(error.message) }
+        }
+
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             if let warning = retainBytes?.amount?.warning(asLimit: "--retain-bytes") { warn(warning) }
             var change = ArchiveChange(url: url)
@@ -65,8 +88,33 @@ extension ArchiveCommand {
             change.whenFull = whenFull.map { ArchiveAnswer.WhenFull(rawValue: $0.rawValue) }
             change.new = new ? true : nil
             change.insecure = insecure ? true : nil
+            if noCredentials { change.accessKeyID = "" }
+            if let credentials = try await credentials(client) {
+                (change.accessKeyID, change.secretAccessKey) = (credentials.accessKeyID, credentials.secretAccessKey)
+                change.sessionToken = credentials.sessionToken
+            }
+            change.keys = try keys()
             guard try await isAllowed(client) else { return .success }
-            return try printArchive(try await client.put("/v1/archive", change))
+            return try printArchive(try await client.changeArchive(.set(change)))
+        }
+
+        /// The section of the credentials file that the URL names.
+        private func credentials(_ client: AdminClient) async throws(ClusterError) -> StoreCredentials? {
+            guard let credentialsFile else { return nil }
+            let url = if let url { url } else { try await client.get("/v1/archive").decoded(ArchiveAnswer.self).url ?? "" }
+            var profile: String?
+            if case .s3(let location)? = try? StoreURL(parsing: url).place { profile = location.profile }
+            do { return try StoreCredentials(file: credentialsFile, profile: profile) } catch {
+                throw ClusterError(.failure, error.message)
+            }
+        }
+
+        /// The lines of the key file that have keys.
+        private func keys() throws(ClusterError) -> [String]? {
+            guard let keyFile else { return nil }
+            let keys: ArchiveKeys
+            do { keys = try ArchiveKeys(file: keyFile) } catch { throw ClusterError(.failure, "\(error)") }
+            return keys.keyFile.withBytes { String(decoding: $0, as: UTF8.self) }.split(separator: "\n").map(String.init)
         }
 
         /// Asks first if the new limits delete something at once.
@@ -77,7 +125,7 @@ extension ArchiveCommand {
             var most: PurgeAnswer?
             if !requests.isEmpty, !new, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 1 {
                 for request in requests {
-                    let plan = try await client.post("/v1/archive/purge", request).decoded(PurgeAnswer.self)
+                    let plan = try await client.changeArchive(.purge(request)).decoded(PurgeAnswer.self)
                     if plan.segments > most?.segments ?? 0 { most = plan }
                 }
             }

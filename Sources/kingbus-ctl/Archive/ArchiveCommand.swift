@@ -48,7 +48,7 @@ struct ArchiveCommand: AsyncParsableCommand {
                 "Stops using \(archive.url ?? "the archive"); replicas can then no longer get what only the archive has"
                 + (archive.keys > 0 ? ", and the cluster forgets the keys that decrypt it" : "")
             guard try confirmation.allows(change, connection.output) else { return .success }
-            return try printArchive(try await client.delete("/v1/archive"))
+            return try printArchive(try await client.changeArchive(.off))
         }
     }
 
@@ -71,21 +71,8 @@ struct ArchiveCommand: AsyncParsableCommand {
         @Flag(help: "Resume even if another cluster writes to the archive. If the archive is gone, begin again from the nodes' log.")
         var force = false
 
-        /// The code with which the leader answers while it watches the store.
-        private static let watching = "archive_watching"
-
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            var isAnnounced = false
-            while true {
-                do throws(ClusterError) {
-                    return try printArchive(try await client.post("/v1/archive/resume", ArchiveResumption(force: force)))
-                } catch {
-                    guard error.reason == Self.watching, !Task.isCancelled else { throw error }
-                    if !isAnnounced { warn(error.message) }
-                    isAnnounced = true
-                    try? await Task.sleep(for: .seconds(1))
-                }
-            }
+            try printArchive(try await client.changeArchive(.resume(ArchiveResumption(force: force))))
         }
     }
 
@@ -93,7 +80,8 @@ struct ArchiveCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Deletes the oldest part of the archive.",
             discussion: """
-                The cluster deletes whole segments, and never the last one. It keeps what named consumers still need, up to their limits.
+                The cluster deletes whole segments, and never the last one. It keeps what named consumers still need, up to their limits. \
+                One command deletes fewer than 10000 segments.
 
                 EXAMPLES
                   kingbus-ctl archive purge --keep-age 365d --dry-run
@@ -126,16 +114,16 @@ struct ArchiveCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             var request = ArchivePurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
-            let answer = try await client.post("/v1/archive/purge", request)
+            let answer = try await client.changeArchive(.purge(request))
             let plan = try answer.decoded(PurgeAnswer.self)
             if confirmation.dryRun || (plan.segments == 0 && Terminal.canAsk) {
                 try print(answer) { plan.text }
                 return .success
             }
-            let change = "Deletes \(plan.summary) from the archive, which then lacks \(Wording.set(plan.purgedGTIDSet))"
+            let change = "Deletes \(plan.summary) from the archive; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
             guard try confirmation.allows(change, connection.output) else { return .success }
             request.dryRun = false
-            let done = try await client.post("/v1/archive/purge", request)
+            let done = try await client.changeArchive(.purge(request))
             try print(done) { () throws(ClusterError) in try done.decoded(PurgeAnswer.self).text }
             return .success
         }
@@ -147,5 +135,24 @@ extension CtlCommand {
     func printArchive(_ answer: AdminClient.Answer) throws(ClusterError) -> CtlOutcome {
         try print(answer) { () throws(ClusterError) in try answer.decoded(ArchiveAnswer.self).text }
         return .success
+    }
+}
+
+extension AdminClient {
+    /// Sends a request again and again while the leader waits for the store or watches it. Both end by themselves.
+    func changeArchive(_ request: ArchiveRequest) async throws(ClusterError) -> Answer {
+        while true {
+            do throws(ClusterError) {
+                switch request {
+                case .set(let change): return try await put("/v1/archive", change)
+                case .off: return try await delete("/v1/archive")
+                case .resume(let resumption): return try await post("/v1/archive/resume", resumption)
+                case .purge(let purge): return try await post("/v1/archive/purge", purge)
+                }
+            } catch {
+                guard error.reason == ArchiveRequest.workingCode, !Task.isCancelled else { throw error }
+                try? await Task.sleep(for: .milliseconds(250))
+            }
+        }
     }
 }

@@ -15,7 +15,7 @@ struct ArchiveOverview {
     /// Seconds since 1970.
     private let now: UInt64
     /// The recent reports about the present timeline, by the members' names.
-    private let reports: [String: ArchiveReport]
+    private let reports: [String: ReportedArchive]
 
     /// Nil if the cluster has no archive.
     ///
@@ -31,7 +31,7 @@ struct ArchiveOverview {
         }
     }
 
-    private var writer: ArchiveReport.Writer? { view.leader.flatMap { reports[$0]?.writer } }
+    private var writer: ReportedArchive.Writer? { view.leader.flatMap { reports[$0]?.writer } }
 
     // MARK: - State
 
@@ -61,11 +61,13 @@ struct ArchiveOverview {
     }
 
     private var state: (ArchiveAnswer.State, reason: String?) {
-        if let pause = settings.pause { return (.paused, pause.reason) }
+        if let pauseReason { return (.paused, pauseReason) }
         guard let writer else { return (.unknown, view.leader.map { "the leader \($0) has not reported yet" } ?? "there is no leader") }
         if let failure = writer.failure { return (.failing, failure) }
         return writer.hasCompared ? (.writing, nil) : (.comparing, "the leader compares the store with its log")
     }
+
+    private var pauseReason: String? { settings.pause.map { $0.reason + (writer?.conflict.map { " (\($0))" } ?? "") } }
 
     // MARK: - Alerts
 
@@ -74,9 +76,9 @@ struct ArchiveOverview {
     }
 
     private var pauseAlert: AlertAnswer? {
-        guard let pause = settings.pause else { return nil }
+        guard let pauseReason else { return nil }
         return AlertAnswer(
-            code: .archivePaused, message: "nothing is written to the archive, and the nodes keep their log: \(pause.reason)",
+            code: .archivePaused, message: "nothing is written to the archive, and the nodes keep their log: \(pauseReason)",
             hint: "If this cluster continues the history, stop any other one and run kingbus-ctl archive resume. If it is a copy, run "
                 + "kingbus-ctl archive off.")
     }
@@ -99,7 +101,7 @@ struct ArchiveOverview {
     }
 
     /// The member whose free space first falls to a multiple of its `--min-free`, and the seconds until then. Nil if the log does not grow.
-    private func firstFullDisk(_ writer: ArchiveReport.Writer, minimums: Double) -> (name: String, seconds: Double)? {
+    private func firstFullDisk(_ writer: ReportedArchive.Writer, minimums: Double) -> (name: String, seconds: Double)? {
         guard let rate = writer.bytesPerSecond, rate > 0 else { return nil }
         return view.freshReports.map { ($0.name, max(0, Double($0.diskFreeBytes) - minimums * Double($0.diskMinimumBytes ?? 0)) / rate) }
             .min { $0.1 < $1.1 }

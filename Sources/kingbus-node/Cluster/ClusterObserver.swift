@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Log
 import NIOCore
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodeFailover
@@ -27,6 +28,8 @@ struct ClusterObserver: Sendable {
     let certificates: Reloadable<[CertificateDates]>
     /// Set while the node refuses a changed certificate, token or secret file.
     let reloadAlert = Reloadable<AlertAnswer?>(nil)
+    /// It is created later, because its retention depends on the members' reports.
+    let archiver = Reloadable<Archiver?>(nil)
     /// The last reports of the other members.
     let reports = ClusterReports()
 
@@ -70,6 +73,11 @@ struct ClusterObserver: Sendable {
         report.takesOrigin = true
         report.secret = secret
         report.diskMinimumBytes = diskGuard.space.minimumBytes
+        report.archive = state.settings.archive.flatMap { settings in
+            guard let archive = archiver.value?.report else { return nil }
+            let parts = archive.writing == nil ? [] : log.catalog.segments().filter { $0.firstIndex >= settings.archivedBelow }
+            return ReportedArchive(archive, settings, parts.map(LogPart.init), at: UnixTime.now.seconds)
+        }
         report.refused = mysql.refusals.all().map { RefusedReader($0, by: identity.name) }
         return report
     }
@@ -160,7 +168,9 @@ struct ClusterObserver: Sendable {
                     code: .definitionsUnavailable, message: "the upstream cannot be asked for the definitions of tables: \(reason)",
                     hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask get error 1053."))
         }
-        alerts += repair.status.damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter) }
+        alerts += repair.status.damaged.map {
+            AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)
+        }
         guard isLeader else { return alerts }
         if upstream.status.fullDisks.contains(.others) {
             alerts.append(

@@ -55,7 +55,7 @@ struct ClusterReport: Codable, Hashable, Sendable {
     /// The free space that `--min-free` requires. Releases before 0.5.0 do not report it.
     var diskMinimumBytes: UInt64?
     /// Nil if the node knows no archive.
-    var archive: ArchiveReport?
+    var archive: ReportedArchive?
 
     /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
     func cannotAsk(_ server: String) -> Bool {

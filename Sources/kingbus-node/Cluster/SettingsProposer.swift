@@ -34,12 +34,16 @@ struct SettingsProposer: Sendable {
     ) async throws(AdminError) {
         var error = await tryToPropose(change)
         if let level = (error as? ClusterSettings.LevelError)?.level, await waitForLevel(level) { error = await tryToPropose(change) }
+        if let error { throw adminError(error) }
+    }
+
+    /// Why a change of the settings has failed, for the client.
+    func adminError(_ error: any Error) -> AdminError {
         switch error {
-        case nil: return
-        case let error as AdminError: throw error
-        case let error as ClusterSettings.LevelError: throw AdminError(error, observer.clusterView().obstacles(to: error.level))
-        case let error as NodeError: throw .notEncrypted(error)
-        case let error?: throw AdminError.unexpected(error, logger)
+        case let error as AdminError: error
+        case let error as ClusterSettings.LevelError: AdminError(error, observer.clusterView().obstacles(to: error.level))
+        case let error as NodeError: .notEncrypted(error)
+        default: AdminError.unexpected(error, logger)
         }
     }
 

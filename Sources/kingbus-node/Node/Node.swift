@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import NodeAdmin
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodeFailover
@@ -40,6 +41,10 @@ final class Node: AdminBackend, Sendable {
     let membership: MembershipMonitor
     let secretRotation: SecretRotation
     let purger: Purger
+    let archiveOpener: ArchiveOpener
+    let archiver: Archiver
+    let archiveChanges = SlowRequests<ArchiveRequest, Void>()
+    let archivePurges = SlowRequests<ArchivePurgeRequest, PurgeAnswer>()
     let recentSamples = Mutex(RecentSamples())
     let recentReplicas = Mutex(RecentReplicas())
     private let leadership: LeadershipPolicy
@@ -110,6 +115,7 @@ final class Node: AdminBackend, Sendable {
         failover = Failover(
             consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise,
             hook: configuration.failoverHook, logger: logger)
+        archiveOpener = ArchiveOpener(sealer: sealer)
         mysql = try Self.makeService(configuration, committed, log, state, sealer, ports.budgets.serving, logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
@@ -120,7 +126,7 @@ final class Node: AdminBackend, Sendable {
             loop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger,
             onChange: { upstream.setLacksSpace($0, on: .own) }, onStall: { NodeFailure().end($0) },
             onSlowness: { reporter.value?.reportNow() })
-        repair = try Repair(start, committed, diskGuard, mysql.timeIndexes, logger)
+        repair = try Repair(start, committed, diskGuard, archiveOpener, mysql.timeIndexes, logger)
         self.configuration = configuration
         self.reread = reread
         loaded = Mutex(Loaded(configuration: configuration, files: files))
@@ -142,6 +148,11 @@ final class Node: AdminBackend, Sendable {
         purger = Purger(
             log: log, consensus: consensus, peers: peers, mysql: mysql, diskGuard: diskGuard, observer: observer, proposer: proposer,
             logger: logger)
+        let retention = ArchiveRetentionRules(
+            clock: { [observer] in observer.reports.medianClock },
+            allowed: { [purger] in try purger.archivePlan(of: $0, purging: $1).count })
+        archiver = Archiver(consensus: consensus, opener: archiveOpener, retention: retention, logger: logger)
+        observer.archiver.set(archiver)
         leadership = LeadershipPolicy(
             identity: identity, consensus: consensus, upstream: upstream, failover: failover, repair: repair, observer: observer,
             logger: logger)
@@ -303,6 +314,7 @@ final class Node: AdminBackend, Sendable {
             peers.setHandlers(handlers)
         }
         diskGuard.start()
+        archiver.start()
         reporter.start()
         failover.start(cluster: { [self] in clusterView() }, onChange: { reporter.reportNow() })
         repairTask.withLock { $0 = Task { [repair] in await repair.run() } }
@@ -361,6 +373,7 @@ final class Node: AdminBackend, Sendable {
         logger.info("stopping")
         ServiceManager.shared?.reportStop()
         failover.stop()
+        archiver.stop()
         upstream.stop()
         diskGuard.stop()
         reporter.value?.stop()
@@ -373,6 +386,7 @@ final class Node: AdminBackend, Sendable {
         while mysql.registry.count > 0, NIODeadline.now() < deadline { try? await Task.sleep(for: .milliseconds(10)) }
         try? await consensus.loop.submit { [consensus] in consensus.stop() }.get()
         await peers.close()
+        archiveOpener.close()
         await repairTask.withLock { $0 }?.value
         log.stop()
         try? await ports.serving.shutdownGracefully()
@@ -393,7 +407,8 @@ final class Node: AdminBackend, Sendable {
 
 extension Repair {
     fileprivate convenience init(
-        _ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ indexes: TimeIndexes, _ logger: Logger
+        _ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ opener: ArchiveOpener, _ indexes: TimeIndexes,
+        _ logger: Logger
     ) throws(LogError) {
         let peers = start.peers
         try self.init(
@@ -404,7 +419,8 @@ extension Repair {
                 let others = committed.snapshot.state.membership.members.filter {
                     $0.name != local.name || $0.incarnation != local.incarnation
                 }
-                return SegmentSource(local: local, tls: peers.tls, members: others, logger: logger)
+                let archive = committed.snapshot.state.settings.archive.map { ArchiveSource(opener: opener, settings: $0) }
+                return SegmentSource(local: local, tls: peers.tls, members: others, archive: archive, logger: logger)
             })
     }
 }

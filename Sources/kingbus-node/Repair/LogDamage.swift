@@ -2,7 +2,7 @@ import Common
 import Log
 import NodeConsensus
 
-/// A damaged file of the log. Another member's copy must replace it before the node starts.
+/// A damaged file of the log. A copy from another member or from the archive must replace it before the node starts.
 struct LogDamage: Sendable {
     var error: LogError
     /// The contents that the file must have.
@@ -10,6 +10,8 @@ struct LogDamage: Sendable {
     var identity: MemberIdentity
     /// The log's last known state. It has the members of the cluster.
     var state: LogState
+    /// The last known settings of the archive; nil if there is none.
+    var archive: ArchiveSettings?
     /// This node's intact files. Other members may get copies of them.
     var catalog: SegmentCatalog
     var commitIndex: UInt64
@@ -35,6 +37,7 @@ struct LogDamage: Sendable {
         self.contents = contents
         identity = damaged.identity
         state = damaged.state
+        archive = damaged.settings.archive
         catalog = damaged.catalog
         commitIndex = damaged.commitIndex
         begin = { () throws(LogError) in try damaged.incomingSegment(contents) }
@@ -47,7 +50,7 @@ struct LogDamage: Sendable {
     /// - Returns: the first damage; nil if all of these segments are intact.
     init?(unappliedIn log: Log) {
         let recovered = log.recovered
-        guard let state = recovered.state, state.membership.members.count > 1 else { return nil }
+        guard let state = recovered.state, state.membership.members.count > 1 || state.settings.archive != nil else { return nil }
         let applied = recovered.committedState?.index ?? 0
         for segment in log.catalog.segments() {
             guard let contents = log.catalog.closedSegment(at: segment.firstIndex)?.contents, contents.lastIndex > applied else { continue }
@@ -59,6 +62,7 @@ struct LogDamage: Sendable {
                 self.contents = contents
                 identity = recovered.identity
                 self.state = state
+                archive = state.settings.archive
                 catalog = log.catalog
                 commitIndex = recovered.commitIndex
                 begin = { () throws(LogError) in try log.incomingSegment(contents) }

@@ -2,11 +2,12 @@ import Common
 import Log
 import Logging
 import NIOPosix
+import NodeArchive
 import NodeBase
 import NodePeers
 
-/// Opens a node's log. If the file of a closed segment is missing or damaged, it is first replaced by another member's copy. Until then, the node
-/// does not take part in the cluster. It only sends its intact files to members that lack them.
+/// Opens a node's log. If the file of a closed segment is missing or damaged, it is first replaced by a copy from another member or from the
+/// archive. Until then, the node does not take part in the cluster. It only sends its intact files to members that lack them.
 struct LogOpening: Sendable {
     private static let pause = Duration.seconds(1)
     /// The time for which the node keeps asking if no member has a copy. A member may not know yet that the entries are committed, or may still have
@@ -45,7 +46,8 @@ struct LogOpening: Sendable {
             } catch {
                 damage = try self.damage(error)
             }
-            logger.error("the log is damaged, and the other members are asked for a copy: \(damage.error)")
+            let asked = damage.others.isEmpty ? "the archive is" : "the other members are"
+            logger.error("the log is damaged, and \(asked) asked for a copy: \(damage.error)")
             phase.set(.repairing)
             guard try await untilStopSignal({ try await repair(damage) }) != nil else { return nil }
             phase.set(.opening)
@@ -61,7 +63,7 @@ struct LogOpening: Sendable {
         guard error.code == .corruption || error.code == .io else { throw unusable }
         let damaged = try? DamagedLog(directory: configuration.dataDirectory)
         let isAlone = damaged.map { $0.state.membership.members.count < 2 } ?? configuration.isAlone
-        if let damaged, !isAlone, let damage = LogDamage(error, of: damaged) { return damage }
+        if let damaged, !isAlone || damaged.settings.archive != nil, let damage = LogDamage(error, of: damaged) { return damage }
         throw error.code == .corruption ? refusal(error, isAlone: isAlone) : unusable
     }
 
@@ -89,7 +91,10 @@ struct LogOpening: Sendable {
         try await peers.open()
         let result: Result<Void, any Error>
         do {
-            let source = SegmentSource(local: local, tls: tls, members: damage.others, logger: logger)
+            let archive = try damage.archive.map {
+                ArchiveSource(opener: ArchiveOpener(sealer: try Sealer(file: configuration.secretFile, makesKey: false)), settings: $0)
+            }
+            let source = SegmentSource(local: local, tls: tls, members: damage.others, archive: archive, logger: logger)
             result = .success(try await complete(damage, source))
         } catch {
             result = .failure(error)
@@ -125,6 +130,7 @@ struct LogOpening: Sendable {
                     logger.notice("the log begins behind the damaged file, as the cluster's: \(failure)")
                     return try damage.leaveOut()
                 }
+                if failure.isFinal, damage.others.isEmpty { throw refusal(damage.error, isAlone: true, "; \(failure)") }
                 guard !failure.isFinal || .now < end else {
                     throw refusal(damage.error, isAlone: false, "; no member has a copy: \(failure)")
                 }

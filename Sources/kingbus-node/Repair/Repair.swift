@@ -9,7 +9,7 @@ import NodeServing
 import Synchronization
 
 /// Finds and replaces damaged files of the log. It reads all closed segments in the background, and checks files in which a reader has found an
-/// error. Damaged files are replaced by another member's copy.
+/// error. Damaged files are replaced by a copy from another member or from the archive.
 ///
 /// The data directory has a list of the damaged files, so that the next start knows them.
 final class Repair: Sendable {
@@ -194,7 +194,9 @@ final class Repair: Sendable {
             return change(index) { $0.obstacle = "it can be replaced only once the log goes on in the next file" }
         }
         let source = source()
-        guard !source.members.isEmpty else { return change(index) { $0.obstacle = "there is no other member that has a copy" } }
+        guard !source.members.isEmpty || source.archive != nil else {
+            return change(index) { $0.obstacle = "there is no other member that has a copy" }
+        }
         do {
             let incoming = try await NIOThreadPool.singleton.runIfActive { [log] in try log.incomingSegment(contents) }
             guard hasRoom(incoming.remainingBytes) else {

@@ -1,20 +1,24 @@
+import Archive
 import Common
 import Log
 import Logging
 import NIOPosix
 import NodePeers
 
-/// Copies the file of a damaged segment from any member that has an intact one. The member does not have to be the leader.
+/// Copies the file of a damaged segment from any member that has an intact one. The member does not have to be the leader. If no member
+/// has one, it is copied from the archive.
 struct SegmentSource: Sendable {
     /// The reasons why no member has sent the file.
     struct Failure: Error, CustomStringConvertible {
         var reasons: [PeerError]
+        /// Why the archive has not; nil if it was not asked.
+        var archive: ArchiveError?
 
-        /// Whether all members have answered, and none has the file.
-        var isFinal: Bool { reasons.allSatisfy { $0.code == .noSegment } }
+        /// Whether all members and the archive have answered, and none has the file.
+        var isFinal: Bool { reasons.allSatisfy { $0.code == .noSegment } && archive?.isDamage != false }
         /// Whether the cluster has purged the entries in the file. Then no node needs it any more.
         var isPurged: Bool { reasons.contains { $0.code == .purged } }
-        var description: String { reasons.map(\.message).joined(separator: "; ") }
+        var description: String { (reasons.map(\.message) + (archive.map { ["\($0)"] } ?? [])).joined(separator: "; ") }
     }
 
     /// The identity of this node for the other members.
@@ -22,11 +26,13 @@ struct SegmentSource: Sendable {
     var tls: PeerTLS?
     /// The other members.
     var members: [Common.Member]
+    /// Nil if the cluster has no archive.
+    var archive: ArchiveSource?
     var logger: Logger
 
     /// Copies the rest of the file. Returns when the file is complete and verified.
     ///
-    /// - Throws: ``Failure`` if no member can send the file now; `LogError` if this node's disk fails.
+    /// - Throws: ``Failure`` if neither a member nor the archive can send the file now; `LogError` if this node's disk fails.
     func complete(_ incoming: IncomingSegment) async throws {
         var reasons: [PeerError] = []
         for member in members {
@@ -36,7 +42,9 @@ struct SegmentSource: Sendable {
                 reasons.append(error)
             }
         }
-        throw Failure(reasons: reasons)
+        guard let archive, !Failure(reasons: reasons).isPurged else { throw Failure(reasons: reasons) }
+        do { try await archive.complete(incoming) } catch let error as ArchiveError { throw Failure(reasons: reasons, archive: error) }
+        logger.info("the archive gave this node the segment of entry \(incoming.contents.firstIndex)")
     }
 
     private func complete(_ incoming: IncomingSegment, from member: Common.Member) async throws {

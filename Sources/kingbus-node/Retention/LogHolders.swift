@@ -36,6 +36,11 @@ extension ClusterView {
             }
     }
 
+    /// The readers and consumers that need a part of the archive. See ``logHolders(connected:_:)``.
+    func archiveHolders(connected: Set<MemberID>, _ consumers: [ClusterSettings.Consumer]) throws(AdminError) -> [LogHolder] {
+        try logHolders(connected: connected, consumers).filter { $0.kind != .member }
+    }
+
     /// For each named consumer that is connected to any member, the first segment that it needs, by its first index.
     var consumerPlaces: [String: UInt64] {
         freshReports.reduce(into: [:]) { places, report in places.merge(report.needs.consumers) { min($0, $1) } }

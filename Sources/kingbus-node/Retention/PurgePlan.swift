@@ -51,7 +51,7 @@ struct PurgePlan: Hashable, Sendable {
         byteCount = parts[..<count].reduce(0) { $0 + $1.byteCount }
     }
 
-    /// Takes note that consumers lose nothing if they need this segment or a later one, because the archive has it.
+    /// Takes note that consumers lose nothing if they need this segment or a later one, because it is kept elsewhere: in the archive or in the log.
     mutating func spareConsumers(from index: UInt64) {
         exceeded.removeAll { $0.holder.kind == .consumer && $0.holder.neededIndex >= index }
     }

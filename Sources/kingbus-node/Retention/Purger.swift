@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeAdmin
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodePeers
@@ -127,6 +128,15 @@ struct Purger: Sendable {
         return PurgeAnswer(plan, isDryRun: isDryRun, purged: snapshot.purged.union(gone ?? GTIDSet()))
     }
 
+    /// Which of the oldest archived segments no reader needs. Members get what they lack from each other.
+    func archivePlan(of parts: [LogPart], purging wanted: Int) throws(AdminError) -> PurgePlan {
+        let consumers = consensus.committed.snapshot.state.settings.consumers
+        let holders = try observer.clusterView().archiveHolders(connected: Set(peers.reachable), consumers)
+        var plan = PurgePlan(of: parts, purging: wanted, holders: holders)
+        plan.spareConsumers(from: log.catalog.segments().first?.firstIndex ?? .max)
+        return plan
+    }
+
     /// Waits until all connected members have reported again what their readers need. Older reports may name readers that are gone, which
     /// would prevent the purge.
     private func hearMembers() async {
@@ -212,8 +222,14 @@ extension PurgeRequest {
 
 extension ArchivePurgeRequest {
     /// - Throws: 400 unless the request has exactly one goal.
-    var goal: PurgeRequest.Goal {
-        get throws(AdminError) { try PurgeRequest(toGTIDSet: toGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true).goal }
+    var goal: ArchivePurgeGoal {
+        get throws(AdminError) {
+            switch try PurgeRequest(toGTIDSet: toGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true).goal {
+            case .gtidSet(let set): .gtidSet(set)
+            case .bytes(let count): .bytes(count)
+            case .age(let seconds): .age(seconds)
+            }
+        }
     }
 }
 

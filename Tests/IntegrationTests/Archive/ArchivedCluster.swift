@@ -9,6 +9,8 @@ struct ArchivePlace: Sendable {
     var credentialsFile: String?
     var keyFile: String?
     private let folder: TemporaryFolder
+    /// Its files and its proxy last as long as it does.
+    private var store: TestStore?
 
     /// An empty folder.
     init() throws {
@@ -19,11 +21,11 @@ struct ArchivePlace: Sendable {
         url = "file://\(path)"
     }
 
-    /// A prefix in S3.
-    init(url: String, accessKey: String, secret: String) throws {
+    /// A prefix in S3, or the folder that stands in for it.
+    init(_ store: TestStore) throws {
         folder = try TemporaryFolder("archive")
-        self.url = url
-        credentialsFile = try folder.write("[default]\naws_access_key_id = \(accessKey)\naws_secret_access_key = \(secret)\n", to: "login")
+        self.store = store
+        (url, path, credentialsFile) = (store.url, store.folder, store.credentialsFile)
     }
 
     /// The same place with a new key of `age-keygen`.

@@ -5,6 +5,7 @@ import Hummingbird
 import HummingbirdTesting
 import Logging
 import NIOCore
+import NodeArchive
 import Synchronization
 
 @testable import NodeAdmin
@@ -145,6 +146,29 @@ final class AdminFixture: AdminBackend {
             case .age(let seconds): "\(seconds) s"
             }
         note("\(request.dryRun == true ? "plan " : "")purge to \(goal)")
+        return AdminSamples.purge
+    }
+
+    func archiveAnswer() -> ArchiveAnswer { AdminSamples.archive }
+
+    func setArchive(_ change: ArchiveChange) -> ArchiveAnswer {
+        let age = change.retainAge == .unlimited ? "no age limit" : "age kept"
+        note("archive \(change.url ?? "kept") each \(change.interval?.seconds ?? 0) s, \(age), \(change.whenFull?.rawValue ?? "kept")")
+        return AdminSamples.archive
+    }
+
+    func turnArchiveOff() -> ArchiveAnswer {
+        note("archive off")
+        return AdminSamples.archive
+    }
+
+    func resumeArchive(_ resumption: ArchiveResumption) -> ArchiveAnswer {
+        note("resume archive\(resumption.force == true ? " by force" : "")")
+        return AdminSamples.archive
+    }
+
+    func purgeArchive(_ request: ArchivePurgeRequest) throws(AdminError) -> PurgeAnswer {
+        note("\(request.dryRun == true ? "plan " : "")purge of archive to \(try request.goal)")
         return AdminSamples.purge
     }
 

@@ -15,6 +15,8 @@ import Testing
         (.post, "/v1/consumers", #"{"name":"cdc"}"#), (.delete, "/v1/consumers/cdc", "{}"),
         (.post, "/v1/users", #"{"name":"cdc","password":"p"}"#), (.put, "/v1/users", #"{"name":"cdc","password":"p","keep_old":"1d"}"#),
         (.delete, "/v1/users/cdc", "{}"),
+        (.put, "/v1/archive", #"{"url":"file:///a"}"#), (.delete, "/v1/archive", "{}"), (.post, "/v1/archive/resume", "{}"),
+        (.post, "/v1/archive/purge", #"{"keep_bytes":1}"#),
     ]
 
     @Test func `every change goes to the leader, and the client gets the leader's answer`() async throws {

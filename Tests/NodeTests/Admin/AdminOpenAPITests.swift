@@ -29,6 +29,7 @@ import Testing
                     "get /v1/servers/{name}/replica", "get /v1/status", "get /v1/upstream", "get /v1/users", "post /v1/consumers",
                     "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote",
                     "post /v1/purge",
+                    "get /v1/archive", "put /v1/archive", "delete /v1/archive", "post /v1/archive/resume", "post /v1/archive/purge",
                     "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
                     "post /v1/upstream/start", "post /v1/upstream/stop", "post /v1/upstream/switch", "post /v1/users", "put /v1/failover",
                     "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",
@@ -47,7 +48,7 @@ import Testing
     @Test(arguments: [
         "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention", "/v1/samples",
         "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
-        "/v1/servers/{name}/errant", "/v1/locate",
+        "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive",
     ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()

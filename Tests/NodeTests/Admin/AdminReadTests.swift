@@ -10,7 +10,11 @@ import Testing
         #expect(reply.headers[.cacheControl] == "no-store")
         #expect(
             reply.text == """
-                {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,"cluster_id":"c1","commit_index":42,\
+                {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,\
+                "archive":{"archived_gtid_set":null,"bytes":0,"has_credentials":false,"interval":null,"keys":0,"lag_seconds":null,\
+                "nodes":[{"name":"n1","reaches_store":true,"reason":null}],"oldest_time":null,"pending_bytes":null,"purged_gtid_set":null,\
+                "reason":null,"retain_age":null,"retain_bytes":null,"segments":0,"state":"writing","timeline":null,"url":"file:///a",\
+                "when_full":"wait"},"cluster_id":"c1","commit_index":42,\
                 "executed_gtid_set":"u:1-5","feature_level":1,"gone_replicas":[{"address":"127.0.0.1","last_seen":"2026-01-31T10:20:30Z",\
                 "name":"repl@127.0.0.1","node":"n1","server_id":2,"server_uuid":"u2","user":"repl"}],\
                 "leader":null,"maintenance":[],"members":[{"admin":"127.0.0.1:8707","applied_index":null,\

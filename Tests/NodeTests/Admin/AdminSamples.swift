@@ -85,9 +85,17 @@ enum AdminSamples {
         return status
     }()
 
+    static let archive = {
+        var answer = ArchiveAnswer(state: .writing)
+        (answer.url, answer.whenFull) = ("file:///a", .wait)
+        answer.nodes = [ArchiveAccess(name: "n1", reachesStore: true, reason: nil)]
+        return answer
+    }()
+
     static let status = {
         var answer = plainStatus
         answer.maintenance = []
+        answer.archive = archive
         answer.replicas[0].name = "db2"
         answer.replicas[0].bounded = true
         answer.goneReplicas = [GoneReplica(plainStatus.replicas[0], lastSeen: "2026-01-31T10:20:30Z")]

@@ -14,8 +14,8 @@ import Testing
         settings.archive = ArchiveSettings(url: "s3://logs/shop", timeline: .init(id: "t2", firstIndex: 1), purged: GTIDSet())
         return settings
     }()
-    private var writer = ArchiveReport.Writer(hasCompared: true, archivedGTIDSet: "u:1-5", lagSeconds: 0, pendingBytes: 0)
-    private var others = ArchiveReport(timeline: "t2", reachesStore: true)
+    private var writer = ReportedArchive.Writer(hasCompared: true, archivedGTIDSet: "u:1-5", lagSeconds: 0, pendingBytes: 0)
+    private var others = ReportedArchive(timeline: "t2", reachesStore: true)
 
     /// As the follower n1 sees it. n2 leads, and n3 has the least space.
     private func overview(leaderSilence: TimeAmount = .seconds(1)) throws -> ArchiveOverview {

@@ -24,8 +24,9 @@ struct AdminSessions {
         case "UpstreamSkip": #"{"gtid_set":"3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5","force":true}"#
         case "UpstreamChange": #"{"urls":["mysql://r@a:3306","mysql://r@b"],"password":"pä\u0041ss","version":3}"#
         case "MemberAddition": #"{"name":"n4","peer":"kb4:7707"}"#
-        case "PurgeRequest": #"{"keep_bytes":"64MiB","dry_run":true}"#
+        case "PurgeRequest", "ArchivePurgeRequest": #"{"keep_bytes":"64MiB","dry_run":true}"#
         case "RetentionChange": #"{"retain_bytes":4096,"retain_age":null}"#
+        case "ArchiveChange": #"{"url":"file:///a","keys":["k"],"interval":"5s","retain_age":null,"when_full":"wait"}"#
         case "ConsumerAddition": #"{"name":"cdc","hold_bytes":77}"#
         case "ConsumerRemoval": #"{"name":"cdc"}"#
         default: "{}"

@@ -4,11 +4,13 @@ import Log
 import MySQLClient
 import NIOCore
 import NodeAdmin
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodeFailover
 import NodeServing
 import NodeUpstream
+import ObjectStore
 
 /// `GET /metrics`.
 extension Node {
@@ -17,6 +19,7 @@ extension Node {
         let view = clusterView()
         writeCluster(view, &metrics)
         writeLog(state, &metrics)
+        writeArchive(state, view, &metrics)
         writeUpstream(state, &metrics)
         writeReaders(state, &metrics)
         writeBudgets(&metrics)
@@ -52,7 +55,8 @@ extension Node {
         let repair = repair.status
         metrics.gauge("kingbus_damaged_segments", "Segment files that are damaged and not replaced yet.", repair.damaged.count)
         metrics.counter(
-            "kingbus_replaced_segments_total", "Damaged segment files that were replaced by a copy from another member.", repair.replaced)
+            "kingbus_replaced_segments_total", "Damaged segment files that were replaced by a copy from another member or the archive.",
+            repair.replaced)
         metrics.gauge(
             "kingbus_scrub_last_round_timestamp_seconds",
             "When the last check of all closed segments ended; 0 before the first one.",
@@ -66,6 +70,23 @@ extension Node {
         metrics.gauge("kingbus_disk_free_bytes", "Free bytes on the data directory's disk.", space.freeBytes)
         metrics.gauge(
             "kingbus_disk_minimum_free_bytes", "Reading from the upstream pauses while the disk has fewer free bytes.", space.minimumBytes)
+    }
+
+    private func writeArchive(_ state: LogState, _ view: ClusterView, _ metrics: inout MetricsWriter) {
+        guard let archive = state.settings.archive else { return }
+        if let writer = view.own.archive?.writer {
+            metrics.gauge(
+                "kingbus_archive_lag_seconds", "How long the oldest transaction that is not archived has waited.", writer.lagSeconds)
+            metrics.gauge("kingbus_archive_pending_bytes", "Size of the part of the log that is not archived.", writer.pendingBytes)
+        }
+        metrics.gauge("kingbus_archive_bytes", "Size of the archived segments in the store.", archive.byteCount)
+        for kind in StoreRequests.Kind.allCases {
+            for outcome in StoreRequests.Outcome.allCases {
+                metrics.counter(
+                    "kingbus_archive_requests_total", "Requests of this node to the archive's store.",
+                    labels: ["kind": kind.rawValue, "result": outcome.rawValue], archiveOpener.requests.count(kind, outcome))
+            }
+        }
     }
 
     private func writeUpstream(_ state: LogState, _ metrics: inout MetricsWriter) {

@@ -1,5 +1,9 @@
+import Common
+import NodeArchive
+import NodeConsensus
+
 /// What a node reports to the other members about the archive. New fields must be optional, as in ``ClusterReport``.
-struct ArchiveReport: Codable, Hashable, Sendable {
+struct ReportedArchive: Codable, Hashable, Sendable {
     /// What the leader knows about its work.
     struct Writer: Codable, Hashable, Sendable {
         /// Whether it has seen that the objects in the store are from this cluster's log.
@@ -15,6 +19,8 @@ struct ArchiveReport: Codable, Hashable, Sendable {
         var oldestTime: UInt64?
         /// How fast the log has grown since the first segment that is not archived began; nil if that is not known.
         var bytesPerSecond: Double?
+        /// The object because of which it has paused the archive.
+        var conflict: String?
     }
 
     /// The timeline that the node's settings name. After a change, the report is about another archive.
@@ -27,4 +33,23 @@ struct ArchiveReport: Codable, Hashable, Sendable {
     var damage: String?
     /// Only from the leader.
     var writer: Writer?
+}
+
+extension ReportedArchive {
+    /// - Parameters:
+    ///   - parts: the segments of this node's log that are not recorded as archived.
+    ///   - now: seconds since 1970.
+    init(_ report: ArchiveReport, _ settings: ArchiveSettings, _ parts: [LogPart], at now: UInt64) {
+        self.init(
+            timeline: settings.timeline.id, reachesStore: report.reachesStore, failure: report.accessFailure?.message, damage: report.damage
+        )
+        guard let writing = report.writing else { return }
+        let pending = parts.drop { $0.beganAt == 0 }
+        let seconds = pending.first.map { now - min(now, $0.beganAt) } ?? 0
+        writer = Writer(
+            hasCompared: writing.isCompared, failure: writing.failure?.message, archivedGTIDSet: "\(writing.archivedGTIDs)",
+            lagSeconds: writing.lagSeconds, pendingBytes: writing.pendingBytes, oldestTime: writing.oldestTime,
+            bytesPerSecond: seconds == 0 ? nil : pending.reduce(0) { $0 + Double($1.byteCount) } / Double(seconds),
+            conflict: writing.conflict)
+    }
 }

@@ -1,0 +1,20 @@
+import ClusterAPI
+import HTTPTypes
+
+/// The copy of the log in S3 or in a folder.
+extension AdminRoutes {
+    static func archive(_ node: any AdminBackend) -> [AdminRoute] {
+        [
+            .read("/v1/archive", "The archive's settings, what it has, and which nodes reach the store.", node.archiveAnswer),
+            .change(.put, "/v1/archive", "Begins an archive, or changes the settings that are named.", body: node.setArchive),
+            .change(.delete, "/v1/archive", "Stops writing and reading the archive. No object is deleted.", node.turnArchiveOff),
+            .change(
+                .post, "/v1/archive/resume",
+                "Continues a paused archive in a new timeline.",
+                body: node.resumeArchive),
+            .change(
+                .post, "/v1/archive/purge", "Deletes the oldest archived segments, or answers which it would delete.",
+                body: node.purgeArchive),
+        ]
+    }
+}

@@ -1,0 +1,70 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import NodeAdmin
+import NodeBase
+import Synchronization
+
+/// Carries out requests that wait for the archive's store, each on a thread of its own. So a store that hangs delays no other request.
+///
+/// Such work may take longer than clients and followers wait for an answer. The client then gets the error `archive_working` and repeats its
+/// request, which waits for the same work.
+final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendable {
+    /// The most threads.
+    static var maxRunning: Int { 8 }
+    /// A result waits this long for its client. A later request is a new one.
+    private static var resultLifetime: Duration { .seconds(5) }
+
+    private enum Progress {
+        case running
+        case done(Result<Answer, AdminError>, at: ContinuousClock.Instant)
+    }
+
+    private let requests = Mutex<[Request: Progress]>([:])
+    private let answerTime: Duration
+
+    /// - Parameter answerTime: the longest time until a request is answered. A follower waits six seconds for the leader.
+    init(answerTime: Duration = .seconds(2)) { self.answerTime = answerTime }
+
+    /// - Parameter work: may block. It is not called if the same request is being carried out already.
+    /// - Throws: what `work` throws; 409 if it has not ended yet; 429 if too many requests are being carried out.
+    func perform(_ request: Request, _ work: @escaping @Sendable () throws(AdminError) -> Answer) async throws(AdminError) -> Answer {
+        let deadline = ContinuousClock.now + answerTime
+        if try begin(request) {
+            WorkerThread { [self, origin = ChangeOrigin.current] in
+                let result = ChangeOrigin.$current.withValue(origin) { Result(catching: work) }
+                requests.withLock { $0[request] = .done(result, at: .now) }
+            }.detach()
+        }
+        while .now < deadline, !Task.isCancelled {
+            if let result = takeResult(of: request) { return try result.get() }
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+        throw AdminError(
+            .conflict, code: ArchiveRequest.workingCode, message: "the leader still waits for the archive's store",
+            hint: "Send the same request again to get its result.")
+    }
+
+    /// Returns whether the request is a new one.
+    private func begin(_ request: Request) throws(AdminError) -> Bool {
+        try requests.withLock { requests throws(AdminError) in
+            requests = requests.filter { if case .done(_, let end) = $0.value { .now - end < Self.resultLifetime } else { true } }
+            guard requests[request] == nil else { return false }
+            guard requests.count < Self.maxRunning else {
+                throw AdminError(
+                    .tooManyRequests, code: "too_many_requests", message: "\(requests.count) other requests wait for the archive's store",
+                    hint: "Try again in a minute.")
+            }
+            requests[request] = .running
+            return true
+        }
+    }
+
+    private func takeResult(of request: Request) -> Result<Answer, AdminError>? {
+        requests.withLock { requests in
+            guard case .done(let result, _) = requests[request] else { return nil }
+            requests[request] = nil
+            return result
+        }
+    }
+}

@@ -1,0 +1,132 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// An archive in a folder, as an operator sets it up and keeps it.
+    @Suite("Archive administration", .serialized) struct ArchiveAdministration {
+        @Test("a single node archives with a key that stays secret, stock tools read the objects, and they replace its damaged files")
+        func singleNode() async throws {
+            let archived = try await ArchivedCluster.prepare(place: try await ArchivePlace().encrypted(), flags: ["--log-level", "debug"])
+            let (cluster, node, keyFile) = (archived.cluster, archived.cluster["n1"], try #require(archived.place.keyFile))
+            try await cluster.startAll()
+            try await archived.write(megabytes: 3)
+            #expect(try await archived.archiveStatus().state == "off")
+            try await archived.expectRefusal(["archive", "set", "--interval", "1s"], naming: "URL")
+            try await archived.expectRefusal(["archive", "set", archived.place.url + "/none"], naming: "does not exist")
+            try await archived.expectRefusal(["archive", "set", archived.place.url, "--key-file", cluster.secretFile], naming: "not a key")
+            try await archived.setArchive()
+            try await archived.waitUntilHealthy()
+
+            let status = try await archived.archiveStatus()
+            #expect(status.state == "writing" && status.segments >= 2 && status.oldestTime != nil, "\(status)")
+            #expect(status.nodes.map(\.reachesStore) == [true])
+            #expect(try await cluster.control("status").contains("writing, \(archived.place.url)"))
+            let key = try #require(try String(contentsOfFile: keyFile, encoding: .utf8).firstMatch(of: /AGE-SECRET-KEY-1(\w+)/)?.1)
+            var shown = node.errors + String(decoding: try Data(contentsOf: URL(filePath: try node.segmentFiles.last ?? "")), as: UTF8.self)
+            for path in ["/v1/archive", "/v1/status", "/v1/history", "/metrics"] {
+                shown += String(decoding: try await node.get(path).body, as: UTF8.self)
+            }
+            #expect(shown.contains("archive_keys=(set)") && shown.contains("kingbus_archive_requests_total{kind=\"put\",result=\"ok\"}"))
+            #expect(!shown.contains(key))
+
+            let object = try #require(archived.place.files(containing: "/segments/").first)
+            let pipe = #"set -o pipefail; age -d -i "$1" <"$2" | zstd -dc | "$3" --base64-output=DECODE-ROWS -"#
+            let decoded = try await Command.succeed(
+                "/bin/bash", ["-c", pipe, "-", keyFile, object, try await RealServers.program("mysqlbinlog")])
+            #expect(decoded.text.contains("CREATE TABLE shop.t"))
+
+            // One file is missing at the start, and a reader finds the damage of the other.
+            let files = Array(try node.segmentFiles.prefix(2))
+            let contents = try files.map { try Data(contentsOf: URL(filePath: $0)) }
+            try await node.stop()
+            try ArchivedCluster.damage(files[0])
+            try FileManager.default.removeItem(atPath: files[1])
+            try await node.start()
+            try await eventually("both files to be replaced") {
+                _ = try await archived.dumpEverything(from: node)
+                return try files.map { try Data(contentsOf: URL(filePath: $0)) } == contents
+            }
+
+            let objects = archived.place.files(containing: "/segments/")
+            try await archived.expectRefusal(["archive", "off"], naming: "--yes")
+            try await cluster.control("archive", "off", "--yes")
+            #expect(try await archived.archiveStatus().state == "off")
+            #expect(archived.place.files(containing: "/segments/") == objects)
+        }
+
+        @Test("a consumer loses its events only by the archive's retention", .enabled(if: isLongRun))
+        func consumers() async throws {
+            let archived = try await ArchivedCluster.start(nodes: 3)
+            let cluster = archived.cluster
+            try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
+            try await archived.write(megabytes: 5)
+            try await archived.purgeLocalLog()
+            try await archived.waitUntilHealthy()
+            #expect(try await !cluster.control("consumers", "list").contains("purged"))
+
+            let objects = archived.place.files(containing: "/segments/")
+            try await cluster.control("consumers", "add", "late", "--hold-bytes", "1GiB")
+            #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes").contains("held back by the consumer late"))
+            try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
+            #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--dry-run").hasPrefix("would purge"))
+            try await archived.expectRefusal(["archive", "set", "--retain-bytes", "1"], naming: "--yes")
+            #expect(archived.place.files(containing: "/segments/") == objects)
+            try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes")
+            try await eventually("only the last segment to be left") { archived.place.files(containing: "/segments/") == objects.suffix(1) }
+            try await archived.waitForAlert("consumer_purged")
+        }
+
+        @Test("the keys outlast a change of the secret, and a new key does not replace the old one", .enabled(if: isLongRun))
+        func secretAndKeyChange() async throws {
+            let archived = try await ArchivedCluster.start(place: try await ArchivePlace().encrypted())
+            let (cluster, node) = (archived.cluster, archived.cluster["n1"])
+            try await archived.write(megabytes: 2)
+            try await archived.waitUntilHealthy()
+            try await cluster.control("archive", "set", "--key-file", try #require(try await archived.place.encrypted().keyFile))
+            try await archived.write(megabytes: 2)
+            try await archived.purgeLocalLog()
+
+            let (old, new) = (try String(contentsOfFile: cluster.secretFile, encoding: .utf8), String(repeating: "5a", count: 32) + "\n")
+            try (new + old).write(toFile: cluster.secretFile, atomically: false, encoding: .utf8)
+            try await eventually("the new secret to be used") { !node.errorLines(with: "are encrypted again").isEmpty }
+            try await node.stop()
+            try new.write(toFile: cluster.secretFile, atomically: false, encoding: .utf8)
+            try await node.start()
+            try await archived.write(megabytes: 1)
+            try await archived.waitUntilHealthy()
+            try await archived.expectWholeHistory(at: node)
+        }
+
+        private static let oldPrograms = "../shared/compat/programs-d51c390.tar.zst"
+
+        @Test(
+            "a cluster of release 0.4.0 gets an archive once its last node is upgraded, and it has the old segments",
+            .enabled(if: isLongRun && FileManager.default.fileExists(atPath: oldPrograms), "needs release 0.4.0 in ../shared/compat"))
+        func rollingUpgrade() async throws {
+            let archived = try await ArchivedCluster.prepare(nodes: 3)
+            let (cluster, folder) = (archived.cluster, try TemporaryFolder("old"))
+            try await Command.succeed("/usr/bin/env", ["tar", "-C", folder.path, "--zstd", "-xf", Self.oldPrograms, "kingbus-node"])
+            let processes = try cluster.nodes.map { try $0.launch(folder.file("kingbus-node")) }
+            for (node, process) in zip(cluster.nodes, processes) { try await node.waitUntilReady(process) }
+            for node in cluster.nodes {
+                try await archived.write(megabytes: 1)
+                if node.name == "n3" {
+                    try await eventually("n1 to lead") {
+                        try await cluster.control("leader", "transfer", "n1")
+                        return true
+                    }
+                    try await archived.expectRefusal(["archive", "set", archived.place.url], naming: "n3 runs 0.4.0")
+                    #expect(try FileManager.default.contentsOfDirectory(atPath: archived.place.path ?? "") == [])
+                }
+                try await node.stop()
+                try await node.start()
+                try await archived.waitUntilCommitted()
+            }
+            try await archived.setArchive()
+            try await archived.purgeLocalLog()
+            try await archived.waitUntilHealthy()
+            try await archived.expectWholeHistory(at: cluster["n2"])
+        }
+    }
+}

@@ -1,0 +1,37 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import NodeAdmin
+@testable import kingbus_node
+
+@Suite struct SlowRequestsTests {
+    private let requests = SlowRequests<Int, String>(answerTime: .milliseconds(20))
+    private let store = DispatchSemaphore(value: 0)
+
+    /// The answer, or the code of the error.
+    private func send(_ request: Int, _ work: @escaping @Sendable () -> String) async -> String {
+        do { return try await requests.perform(request, work) } catch { return error.code }
+    }
+
+    private func hang() -> String {
+        store.wait()
+        return "first"
+    }
+
+    @Test func `a repeated request waits for the same work, and others are answered meanwhile`() async throws {
+        #expect(await send(1, hang) == "archive_working")
+        #expect(await send(1) { "second" } == "archive_working")
+        try await eventually { await send(2) { "other" } == "other" }
+        store.signal()
+        try await eventually { await send(1) { "second" } == "first" }
+        try await eventually { await send(1) { "second" } == "second" }
+    }
+
+    @Test func `the number of threads is limited`() async throws {
+        let count = type(of: requests).maxRunning
+        for request in 0..<count { #expect(await send(request, hang) == "archive_working") }
+        #expect(await send(count) { "more" } == "too_many_requests")
+        for _ in 0..<count { store.signal() }
+    }
+}
