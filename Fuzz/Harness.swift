@@ -34,6 +34,7 @@ private let target: any Target.Type = {
 private let allTargets: [String: any Target.Type] = [
     "events": EventTarget.self, "rows": RowTarget.self, "json": JSONTarget.self, "gtids": GTIDTarget.self, "packets": PacketTarget.self,
     "s3": S3AnswerTarget.self, "urls": StoreURLTarget.self,
+    "names": ArchiveTextTarget.self, "trailers": TrailerTarget.self, "age": AgeTarget.self,
 ]
 
 /// Executions, those past the header, those answered: in the file that `KINGBUS_FUZZ_COUNTS` names, where they outlive a crash and are added
