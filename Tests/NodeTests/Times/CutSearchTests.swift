@@ -158,7 +158,8 @@ private final class OpenedLog {
             return [SourceEvent(bytes: bytes, file: Array("binlog.000001".utf8), position: 4)]
         }
         func number(at seconds: UInt64, isOver: Bool = false) throws -> UInt64? {
-            try CutSearch(fixture.log.catalog, fixture.committed.snapshot, indexes) { isOver }.cut(at: seconds * 1_000_000).transaction?
+            try CutSearch(fixture.log.catalog, fixture.committed.snapshot, indexes, isOver: { isOver }).cut(at: seconds * 1_000_000)
+                .transaction?
                 .gtid.number
         }
         try fixture.append(transaction(1))
