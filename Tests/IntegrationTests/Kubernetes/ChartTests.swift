@@ -56,6 +56,14 @@ extension IntegrationTests {
             #expect(arguments.contains("--mysql-advertise=$(POD_NAME).example.com:3307"))
         }
 
+        @Test("nodes mount the claim for an archive")
+        func archiveClaim() async throws {
+            let pod = try await RenderedChart(["archiveClaim=binlogs"])["StatefulSet"].at("spec.template.spec")
+            let volume = try #require(pod.list("volumes").first { $0.text("persistentVolumeClaim.claimName") == "binlogs" })
+            let mount = pod.list("containers")[0].list("volumeMounts").first { $0.text("name") == volume.text("name") }
+            #expect(mount?.text("mountPath") == "/mnt/archive")
+        }
+
         @Test(
             "the rendered pods begin as three, grow to five, shrink to three, and use a renewed certificate",
             .enabled("needs root and namespaces") { await NamespaceNetwork.isPermitted() })

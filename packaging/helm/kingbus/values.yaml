@@ -32,6 +32,9 @@ storage:
   size: 100Gi
   className: ""
 
+# A PersistentVolumeClaim that all nodes mount at /mnt/archive, for an archive in a folder. It needs the access mode ReadWriteMany.
+archiveClaim: ""
+
 resources:
   requests:
     cpu: 500m

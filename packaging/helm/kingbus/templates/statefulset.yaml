@@ -89,6 +89,9 @@ spec:
             - {name: data, mountPath: /var/lib/kingbus}
             - {name: options, mountPath: /etc/kingbus, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.archiveClaim }}
+            - {name: archive, mountPath: /mnt/archive}
+            {{- end }}
             {{- include "kingbus.secretMounts" . | nindent 12 }}
       volumes:
         - name: options
@@ -96,6 +99,11 @@ spec:
             name: {{ $name }}
         - name: tmp
           emptyDir: {}
+        {{- with .Values.archiveClaim }}
+        - name: archive
+          persistentVolumeClaim:
+            claimName: {{ quote . }}
+        {{- end }}
         {{- include "kingbus.secretVolumes" . | nindent 8 }}
   # Kubernetes keeps these volumes when the cluster shrinks or is uninstalled.
   volumeClaimTemplates:
