@@ -47,10 +47,10 @@ make_network() {
     mount -t cgroup2 cgroup2 "$folder/cgroup"
 }
 
-# boot NAME ADDRESS ROOT LOWER UPPER MYSQL…: becomes the systemd of a machine. It runs in new namespaces, with the old /proc.
+# boot NAME ADDRESS ROOT LOWER UPPER ARCHIVE MYSQL…: becomes the systemd of a machine. It runs in new namespaces, with the old /proc.
 boot() {
-    local name=$1 address=$2 root=$3 lower=$4 upper=$5 path
-    shift 5
+    local name=$1 address=$2 root=$3 lower=$4 upper=$5 archive=$6 path
+    shift 6
     ip link add eth0 type veth peer name "$name" netns /proc/1/ns/net
     nsenter --net=/proc/1/ns/net ip link set "$name" master bridge0 up
     ip link set lo up
@@ -66,6 +66,8 @@ boot() {
         mkdir -p "$root$path"
         mount --bind -o ro "$path" "$root$path"
     done
+    mkdir -p "$root/mnt/archive"
+    mount --bind "$archive" "$root/mnt/archive"
     mount -t proc proc "$root/proc"
     echo 1 >"$root/proc/sys/net/ipv4/conf/eth0/route_localnet"
     # Settings of the kernel are those of the real machine.
@@ -104,7 +106,7 @@ start_machine() {
     (
         echo "$BASHPID" >"$group/cgroup.procs"
         exec unshare --net --mount --pid --uts --ipc --cgroup --fork --kill-child bash -euc "$(declare -f boot); boot \"\$@\"" boot \
-            "$name" "$network.${number[$name]}" "$home/root" "$shared:$debian" "$home/upper" "${mysql_folders[@]}"
+            "$name" "$network.${number[$name]}" "$home/root" "$shared:$debian" "$home/upper" "$folder/archive" "${mysql_folders[@]}"
     ) </dev/null >"$home/console" 2>&1 &
     starter=$!
     wait_for 10 "$name to start" pgrep --parent "$starter"
