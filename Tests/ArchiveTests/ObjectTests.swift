@@ -25,13 +25,11 @@ import Testing
         let opened = try sample.archive.open(name)
         #expect(opened.end == log.starts[1] && opened.segment.startState == log.starts[0])
         #expect(opened.trailer.index?.marks.first?.gtids == log.state.executed)
-        // A failure must not print both files.
-        let isEqual = try opened.file.allBytes() == log.files[0]
-        #expect(isEqual)
+        #expect(try areEqual(opened.file.allBytes(), log.files[0]))
         var random = SeededGenerator(seed: 1)
         for _ in 0..<20 {
             let offset = random.below(log.files[0].count)
-            #expect(try opened.file.bytes(at: UInt64(offset), count: 70_000) == Array(log.files[0][offset...].prefix(70_000)))
+            #expect(try areEqual(opened.file.bytes(at: UInt64(offset), count: 70_000), Array(log.files[0][offset...].prefix(70_000))))
         }
     }
 

@@ -107,8 +107,7 @@ import Testing
         try sample.write(other)
         let bytes = try beginning + file.bytes(at: 1000, count: 3 << 20)
         #expect(try verifiedEnd(of: bytes) == one.state)
-        let isOnesCopy = bytes == one.files[0]
-        #expect(!isOnesCopy)
+        #expect(!areEqual(bytes, one.files[0]))
     }
 
     @Test func `a piece that is written again is read on, and one that is lost is an error`() throws {

@@ -33,6 +33,7 @@ struct ObjectBytes: Sendable {
         key = name.key
         location = archive.location(of: key)
         first = try archive.request(key, opening.wait)
+        guard first.objectBytes <= Int64.max else { throw ArchiveError(.damaged, location, "the store reports an impossible size") }
         guard name.isEncrypted else {
             (byteCount, encryption) = (first.objectBytes, nil)
             return

@@ -59,6 +59,9 @@ extension File {
     func allBytes() throws -> [UInt8] { try bytes(at: 0, count: Int(try size()) + 1) }
 }
 
+/// Like `==`, which is slow for megabytes in a build without optimisation.
+func areEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool { one.span.bytes.isEqual(to: other.span.bytes) }
+
 /// The code of the error that `body` throws; nil if there is none.
 func failure(_ body: () throws -> Any?) -> ArchiveError.Code? { problem(body)?.code }
 

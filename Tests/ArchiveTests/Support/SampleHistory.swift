@@ -51,9 +51,16 @@ struct SampleHistory {
     mutating func transaction(rowBytes: Int = 100, time: UInt64? = nil) throws {
         number += 1
         var random = SeededGenerator(seed: number)
-        let words = (0..<rowBytes / 8).map { _ in random.next() }
+        var rows = [UInt8](repeating: 0, count: rowBytes / 8 * 8)
+        rows.withUnsafeMutableBytes { rows in
+            var offset = 0
+            while offset < rows.count {
+                rows.storeBytes(of: random.next(), toByteOffset: offset, as: UInt64.self)
+                offset += 8
+            }
+        }
         let envelope = EventEnvelope(timestamp: UInt32(time ?? Self.firstTime + number), serverID: 1, checksum: .crc32)
-        try append(.events, envelope.gtid(number) + envelope.event(.writeRows, words.withUnsafeBytes { Array($0) }) + envelope.commit)
+        try append(.events, envelope.gtid(number) + envelope.event(.writeRows, rows) + envelope.commit)
     }
 
     /// The first part of a transaction, and the entry that aborts it.
