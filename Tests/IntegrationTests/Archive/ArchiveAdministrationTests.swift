@@ -12,7 +12,7 @@ extension IntegrationTests {
             try await cluster.startAll()
             try await archived.write(megabytes: 3)
             #expect(try await archived.archiveStatus().state == "off")
-            try await archived.expectRefusal(["archive", "set", "--interval", "1s"], naming: "URL")
+            try await archived.expectRefusal(["archive", "set", "--interval", "1s"], naming: "has no archive")
             try await archived.expectRefusal(["archive", "set", archived.place.url + "/none"], naming: "does not exist")
             try await archived.expectRefusal(["archive", "set", archived.place.url, "--key-file", cluster.secretFile], naming: "not a key")
             try await archived.setArchive()
