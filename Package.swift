@@ -115,7 +115,7 @@ let package = Package(
         .target(
             name: "NodeServing",
             dependencies: [
-                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
+                "Archive", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -225,6 +225,7 @@ let package = Package(
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
                 "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover", "NodeAdmin", "NodeArchive",
+                "Archive", "ObjectStore",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
