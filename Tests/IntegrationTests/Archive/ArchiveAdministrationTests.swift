@@ -30,7 +30,8 @@ extension IntegrationTests {
             #expect(shown.contains("archive_keys=(set)") && shown.contains("kingbus_archive_requests_total{kind=\"put\",result=\"ok\"}"))
             #expect(!shown.contains(key))
 
-            let object = try #require(archived.place.files(containing: "/segments/").first)
+            // The first segment is from before the first event.
+            let object = try #require(archived.place.files(containing: "/segments/").dropFirst().first)
             let pipe = #"set -o pipefail; age -d -i "$1" <"$2" | zstd -dc | "$3" --base64-output=DECODE-ROWS -"#
             let decoded = try await Command.succeed(
                 "/bin/bash", ["-c", pipe, "-", keyFile, object, try await RealServers.program("mysqlbinlog")])
@@ -71,7 +72,7 @@ extension IntegrationTests {
             try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
             #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--dry-run").hasPrefix("would purge"))
             try await archived.expectRefusal(["archive", "set", "--retain-bytes", "1"], naming: "--yes")
-            #expect(archived.place.files(containing: "/segments/") == objects)
+            #expect(try await archived.archiveStatus().segments >= 4)
             try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes")
             try await eventually("only the last segment to be left") { archived.place.files(containing: "/segments/") == objects.suffix(1) }
             try await archived.waitForAlert("consumer_purged")

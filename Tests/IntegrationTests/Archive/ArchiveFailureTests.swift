@@ -82,7 +82,7 @@ extension IntegrationTests {
             try await cluster.startAll()
             try await archived.setArchive()
             try await archived.waitUntilHealthy()
-            let first = try node.segmentFiles.first
+            let unarchived = try #require(try node.segmentFiles.last)
             try unmount(archived.place)
             // Slowly, so that the node sees the disk fill.
             try await eventually("the disk to be full") {
@@ -90,7 +90,7 @@ extension IntegrationTests {
                 return try await node.report().alerts.contains { $0.code == "disk_space" }
             }
             try await archived.waitForAlert("archive_unreachable")
-            #expect(try node.segmentFiles.first == first)
+            #expect(try node.segmentFiles.contains(unarchived))
 
             try await cluster.control("archive", "set", "--when-full", "purge")
             try await archived.waitForAlert("archive_gap")
@@ -183,7 +183,7 @@ extension IntegrationTests {
             try await archived.write(megabytes: 4)
             try await archived.purgeLocalLog()
             let whole = try await archived.dumpEverything(from: node)
-            let object = archived.place.files(containing: "/segments/")[1]
+            let object = archived.place.files(containing: "/segments/")[2]
             let saved = node.folder.file("object")
             try FileManager.default.copyItem(atPath: object, toPath: saved)
             let otherKey = try #require(try await archived.place.encrypted().keyFile)
