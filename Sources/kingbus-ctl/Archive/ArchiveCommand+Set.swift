@@ -62,7 +62,7 @@ extension ArchiveCommand {
 
         @Option(
             help: ArgumentHelp(
-                "If the store fails until a node's disk is nearly full: keep everything, or purge and accept a gap. (default: wait)",
+                "If the store fails until a node's disk is nearly full: keep everything, or purge what exceeds the nodes' retention and accept a gap. (default: wait)",
                 valueName: "action"))
         var whenFull: WhenFull?
 

@@ -1,6 +1,10 @@
 import ClusterAPI
 import Hummingbird
+import NodeArchive
 import Testing
+
+@testable import NodeAdmin
+@testable import kingbus_node
 
 @Suite struct AdminArchiveTests {
     @Test func `each change of the archive reaches the node with its parameters`() async throws {
@@ -25,6 +29,24 @@ import Testing
         let reply = try await AdminFixture().change(.put, "/v1/archive", #"{"secret_key":"hidden-1","keys":["hidden-2"]}"#)
         #expect(reply.failure?.hasPrefix("400 bad_request: the body has the unknown key \"secret_key\"") == true)
         #expect(!reply.text.contains("hidden"))
+    }
+
+    @Test(arguments: [
+        (#"{"url":"s3://id:hidden@logs/shop"}"#, "contains no credentials"), (#"{"secret_access_key":"hidden"}"#, "need both"),
+        (#"{"access_key_id":"id","secret_access_key":"hidden\n"}"#, "printable"), (#"{"keys":["hidden"]}"#, "line 1 is not a key"),
+        (#"{"keys":[]}"#, "no key"), (#"{"when_full":"hidden"}"#, "must be"),
+    ])
+    func `a wrong value is refused with its cause, and is not repeated`(body: String, cause: String) throws {
+        let change = try JSON.decode(ArchiveChange.self, from: Array(body.utf8))
+        let error = try #require(throws: AdminError.self) { try ArchiveOrder(change) }
+        #expect(error.code == "bad_request" && error.message.contains(cause) && !error.message.contains("hidden"), "\(error)")
+    }
+
+    @Test func `null removes a limit, and what is left out stays`() throws {
+        let body = #"{"retain_age":null,"interval":18446744073709551615}"#
+        let order = try ArchiveOrder(try JSON.decode(ArchiveChange.self, from: Array(body.utf8)))
+        #expect(order.retainAge == .some(nil) && order.retainBytes == .none)
+        #expect(order.intervalMilliseconds.map(ArchiveOrder.intervalMilliseconds.contains) == false)
     }
 
     @Test func `a purge of the archive has one goal`() async throws {
