@@ -131,6 +131,8 @@ enum AgeTarget: Target {
         encryptor.finish(into: &file)
         let firstLine = file.prefix { $0 != UInt8(ascii: "\n") }
         let other = "\n-> other a b\n\(String(repeating: "A", count: 64))\nAA"
-        return [file, firstLine + other.utf8 + file.dropFirst(firstLine.count)].map(Array.init)
+        var withOther = file
+        withOther.insert(contentsOf: other.utf8, at: firstLine.count)
+        return [file, withOther]
     }
 }

@@ -47,7 +47,7 @@ enum PacketTarget: Target {
     private static let verifier = PasswordVerifier(password)
     private static let nonce = made { try Nonce(Array(1...20)) }
     private static let serverConfiguration = made {
-        try ServerHandshake.Configuration(serverVersion: "9.7.4", offersTLS: true, keyPair: RSAKeyPair())
+        try ServerHandshake.Configuration(serverVersion: "9.7.4", offersTLS: true, keyPair: ServerKeyPair(RSAKeyPair()))
     }
 
     private static func made<Value>(_ body: () throws -> Value) -> Value {

@@ -10,32 +10,32 @@ prepare_archive() {
 archive_part() {
     local machine object page=docs/archive.md
     say "Archive the log in a folder"
-    run desk $page Encryption 1
+    run desk "$page" Encryption 1
     for machine in "${nodes[@]}"; do
-        run "$machine" $page "Set up a folder" 1
+        run "$machine" "$page" "Set up a folder" 1
         wait_for 60 "the cluster to be healthy" is_healthy
     done
-    run desk $page "Set up a folder" 2
+    run desk "$page" "Set up a folder" 2
     wait_for_archive
-    run desk $page Status 1
+    run desk "$page" Status 1
     prints '^state +writing'
-    run desk $page Retention 1
-    run desk $page Retention 2
+    run desk "$page" Retention 1
+    run desk "$page" Retention 2
 
     say "Read the archive without the cluster"
-    run desk $page "Read it without a cluster" 1
+    run desk "$page" "Read it without a cluster" 1
     # The smallest one, because all its events are printed.
     object=$(find "$folder/archive" -path '*/segments/*' -printf '%s %P\n' | sort -n | awk 'NR == 1 { print $2 }')
     [ -n "$object" ] || fail "the archive has no closed segment"
-    with "s|OBJECT|$object|" run desk $page "Read it without a cluster" 2
+    with "s|OBJECT|$object|" run desk "$page" "Read it without a cluster" 2
     prints '^# End of log file'
 
     say "Lose all nodes, and restore the cluster from its archive"
     for machine in "${nodes[@]}"; do lose "$machine"; done
     copy desk kb1 archive.key
-    run kb1 $page "Restore a lost cluster" 1
+    run kb1 "$page" "Restore a lost cluster" 1
     wait_for 60 "n1 to serve" serves kb1
-    run desk $page "Restore a lost cluster" 2
+    run desk "$page" "Restore a lost cluster" 2
     for machine in 2 3; do join "$machine" kb1; done
     check
     wait_for_archive
