@@ -151,9 +151,10 @@ enum PacketTarget: Target {
         let request = HandshakeResponse.SSLRequest(capabilities: .supported.union(.ssl), maxPacketBytes: 1, collation: 45).encoded()
         let ok = OKPacket().encoded(for: .supported)
         let refusal = ErrorPacket(.accessDenied, "no").encoded(for: .supported)
-        let fromServer = [
+        let fromServer = try [
             ok, refusal, AuthSwitchRequest(plugin: AuthPlugin.nativePassword.rawValue, nonce: nonce).encoded(),
-            AuthMoreData([4]).encoded(), AuthMoreData([3]).encoded(), AuthMoreData(serverConfiguration.keyPair.publicKeyPEM).encoded(),
+            AuthMoreData([4]).encoded(), AuthMoreData([3]).encoded(),
+            AuthMoreData(serverConfiguration.keyPair.pair().publicKeyPEM).encoded(),
         ]
         var seeds: [[UInt8]] = [[7] + greeting, [8] + response, [9] + request]
         for payload in fromServer {
