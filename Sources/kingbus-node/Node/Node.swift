@@ -265,6 +265,7 @@ final class Node: AdminBackend, Sendable {
         mysql.setCatchUp { completion in
             consensus.loop.execute { consensus.catchUp(timeout: 30, answerTimeout: 3, completion: completion) }
         }
+        mysql.setArchive(archiveOpener)
         mysql.setSource { [self] in
             let status = clusterView().upstream
             // Return an address even if there is no leader. A client that finds no source would take this node for a primary.

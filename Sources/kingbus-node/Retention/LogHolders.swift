@@ -38,7 +38,12 @@ extension ClusterView {
 
     /// The readers and consumers that need a part of the archive. See ``logHolders(connected:_:)``.
     func archiveHolders(connected: Set<MemberID>, _ consumers: [ClusterSettings.Consumer]) throws(AdminError) -> [LogHolder] {
-        try logHolders(connected: connected, consumers).filter { $0.kind != .member }
+        let readers = freshReports.flatMap { report in
+            (report.needs.archiveReaders ?? []).map {
+                LogHolder(kind: .reader, name: report.name, neededIndex: $0, maxBytes: LogHolder.defaultMaxBytes)
+            }
+        }
+        return try logHolders(connected: connected, consumers).filter { $0.kind != .member } + readers
     }
 
     /// For each named consumer that is connected to any member, the first segment that it needs, by its first index.

@@ -80,6 +80,7 @@ extension Node {
             metrics.gauge("kingbus_archive_pending_bytes", "Size of the part of the log that is not archived.", writer.pendingBytes)
         }
         metrics.gauge("kingbus_archive_bytes", "Size of the archived segments in the store.", archive.byteCount)
+        metrics.gauge("kingbus_archive_dumps", "Dumps that this node serves from the archive now.", mysql.archiveDumpCount)
         for kind in StoreRequests.Kind.allCases {
             for outcome in StoreRequests.Outcome.allCases {
                 metrics.counter(
