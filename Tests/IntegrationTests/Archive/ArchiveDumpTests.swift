@@ -142,13 +142,49 @@ extension IntegrationTests {
             let grown = try peakBytes() - before
             print("a dump of 1 GB from the archive has raised the node's peak memory by \(grown) bytes")
             #expect(grown < 16 << 20)
-            #expect(try remote.size(of: "binlog.000001") > 1_000_000_000)
+            #expect(try FileHandle(forReadingFrom: URL(filePath: remote.file("binlog.000001"))).seekToEnd() > 1_000_000_000)
             try await Command.succeed("/usr/bin/diff", ["-r", local.path, remote.path])
         }
 
         private func peakBytes() throws -> Int {
             let status = try String(contentsOfFile: "/proc/\(try #require(node.pid))/status", encoding: .utf8)
             return try #require(status.firstMatch(of: /VmHWM:\s*(\d+) kB/).flatMap { Int($0.1) }) << 10
+        }
+    }
+
+    @Suite("Dumps from a store that hangs", .enabled { isLongRun ? try await S3Server.shared() != nil : false }) struct HangingDumps {
+        @Test("they delay no other reader, end with an error, and work again when the store does")
+        func othersAreServed() async throws {
+            let store = try #require(try await TestStore.proxied())
+            let place = try await ArchivePlace(store).encrypted()
+            let archived = try await ArchivedCluster.start(place: place)
+            let node = archived.cluster.nodes[0]
+            try await archived.write(megabytes: 3)
+            try await archived.primary.execute("FLUSH BINARY LOGS")
+            try await archived.purgeLocalLog()
+            try await archived.primary.execute("FLUSH BINARY LOGS")
+            @Sendable func copy(from file: String) async throws {
+                let folder = try TemporaryFolder("copies")
+                try await Mysqlbinlog.copy(fromPort: node.mysqlPort, startingAt: file, to: folder.path)
+            }
+            func waitForDumps(_ count: Int) async throws {
+                try await eventually("\(count) dumps from the archive") {
+                    String(decoding: try await node.get("/metrics").body, as: UTF8.self).contains("\nkingbus_archive_dumps \(count)\n")
+                }
+            }
+            store.proxy?.add(.hang)
+            let hanging = (0..<9).map { _ in Task { try await copy(from: "binlog.000001") } }
+            try await waitForDumps(8)
+            let began = ContinuousClock.now
+            try await copy(from: "binlog.000003")
+            #expect(.now - began < .seconds(10))
+            for task in hanging {
+                let error = await #expect(throws: CommandFailed.self) { try await task.value }
+                #expect(error?.description.contains("connect to another one, or try again") == true, "\(String(describing: error))")
+            }
+            try await waitForDumps(0)
+            store.proxy?.heal()
+            try await copy(from: "binlog.000001")
         }
     }
 }

@@ -39,6 +39,7 @@ import Testing
     /// Transaction N is committed at second 100 + N. The last segment has only transaction 14.
     init() throws {
         fixture = try LogFixture()
+        try fixture.change { $0.featureLevel = .five }
         var file = SourceFile("b.000001")
         func add(_ added: [SourceEvent], _ chunk: Chunk = .whole, beginsEpoch: Bool = false) throws {
             try fixture.append(added, chunk: chunk, beginsEpoch: beginsEpoch)
@@ -67,7 +68,7 @@ import Testing
         _ = file.previousGTIDs(SourceFile.set("1-7"))
         try fixture.roll()
         for number: UInt64 in 8...10 { try add(transaction(number)) }
-        // Another server, whose files have the same names.
+        // Another server has the same names, so readers see them with the epoch.
         file = SourceFile("b.000001")
         try add([file.format()], beginsEpoch: true)
         _ = file.previousGTIDs(SourceFile.set("1-10"))
@@ -95,7 +96,7 @@ import Testing
         var settings = ArchiveSettings(
             url: "file://\(folder)", timeline: .init(id: "\(Self.timeline)", firstIndex: first), purged: GTIDSet())
         settings.archivedBelow = fixture.state.segment.firstIndex
-        try fixture.change { ($0.featureLevel, $0.archive) = (.five, settings) }
+        try fixture.change { $0.archive = settings }
     }
 
     private func archiveAndPurge() throws {
