@@ -47,6 +47,7 @@ let package = Package(
         .target(name: "KingbusBinlog", dependencies: ["Common"], swiftSettings: settings),
         .target(name: "Raft", swiftSettings: settings),
         .target(name: "Log", dependencies: ["Common"], swiftSettings: settings),
+        .target(name: "ObjectStore", dependencies: ["Common"], swiftSettings: settings),
         .target(
             name: "MySQLClient",
             dependencies: [
@@ -159,7 +160,7 @@ let package = Package(
         .executableTarget(
             name: "kingbus-ctl",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
