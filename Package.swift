@@ -172,7 +172,8 @@ let package = Package(
         .executableTarget(
             name: "kingbus-ctl",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "Archive", "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ObjectStore", "ToolArguments",
+                argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
@@ -190,9 +191,11 @@ let package = Package(
         ),
         .target(name: "ToolArguments", dependencies: ["Common", argumentParser], swiftSettings: settings),
         .target(
-            name: "BinlogInput", dependencies: ["Common", "Log", "MySQLClient", "ToolArguments", argumentParser], swiftSettings: settings),
+            name: "BinlogInput", dependencies: ["Archive", "Common", "Log", "MySQLClient", "ObjectStore", "ToolArguments", argumentParser],
+            swiftSettings: settings),
         .target(
-            name: "FilterArguments", dependencies: ["BinlogInput", "Common", argumentParser], swiftSettings: settings),
+            name: "FilterArguments", dependencies: ["Archive", "BinlogInput", "Common", "ObjectStore", "ToolArguments", argumentParser],
+            swiftSettings: settings),
         .executableTarget(
             name: "binlog-inspect",
             dependencies: ["BinlogInput", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser],
@@ -200,7 +203,7 @@ let package = Package(
         .executableTarget(
             name: "flashback",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "Archive", "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),

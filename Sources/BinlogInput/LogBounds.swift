@@ -4,7 +4,7 @@ import Log
 import ToolArguments
 
 /// The last entry of a data directory that may be printed, and the last one that is known to have been durable.
-package struct LogBounds {
+package struct LogBounds: Sendable {
     /// The last committed entry whose transaction is committed as a whole.
     package private(set) var visible: UInt64 = 0
     /// Entries up to here were durable. If one is missing, the log is damaged.
@@ -89,6 +89,14 @@ package struct LogBounds {
         last = marks.last
         lastWhole = marks.lastWhole
         purgeFloor = marks.purgeFloor
+    }
+
+    /// The bounds of an archive, which has only committed entries.
+    static let archive = LogBounds()
+
+    private init() {
+        (visible, durable, last, purgeFloor, lastWhole) = (.max, 0, 0, 0, 0)
+        showsRest = false
     }
 
     /// Changes the last entry that is shown.

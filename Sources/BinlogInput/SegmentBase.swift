@@ -11,6 +11,8 @@ struct SegmentBase {
         self.state = state
     }
 
+    init(_ state: LogState) { self.state = state }
+
     var clusterID: SourceID { state.clusterID }
     /// The index of the first entry of the segment before; 0 if the log begins here.
     var previousIndex: UInt64 { state.segment.firstIndex }

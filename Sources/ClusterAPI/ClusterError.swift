@@ -6,6 +6,7 @@ package struct ClusterError: Error, Hashable {
     package enum Code: Int32 {
         case failure = 1
         case usage = 64
+        case damaged = 65
         case unreachable = 69
         case timedOut = 75
         case notPermitted = 77

@@ -149,7 +149,7 @@ package struct FilterOptions: ParsableArguments {
                 switch input.map(InputKind.init(of:)) {
                 case .server?: (try? MySQLURL(parsing: input ?? "").path.isEmpty) == false
                 case .file?, .standardInput?: true
-                case .directory?, nil: false
+                case .directory?, .archive?, nil: false
                 }
             guard isFile else {
                 throw ValidationError("\(option) needs an input that is one file: FILE, or mysql://user@host/FILE")

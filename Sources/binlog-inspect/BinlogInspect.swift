@@ -36,6 +36,7 @@ struct BinlogInspect: ParsableCommand {
               binlog-inspect --format summary binlog.0000*
               binlog-inspect --history shop.orders --where 'id=42' ./kingbus-data
               binlog-inspect --verify ./kingbus-data > /dev/null && echo intact
+              binlog-inspect --since -2h --key-file archive.key s3://logs/shop
               ssh db1 cat /var/lib/mysql/binlog.000012 | binlog-inspect --limit 20 -
               binlog-inspect --since -15m mysql://repl@db1:3306
               binlog-inspect --schema mysql://reader@db1 binlog.000012
@@ -66,8 +67,8 @@ struct BinlogInspect: ParsableCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Binlog or relay-log files (also .gz, .zst), - for stdin, data directories of a node, or servers: "
-                + "mysql://user@host:port[/file].",
+            "Binlog or relay-log files (also .gz, .zst), - for stdin, data directories of a node, archives "
+                + "(s3://bucket/prefix, file:///folder), or servers: mysql://user@host:port[/file].",
             valueName: "input"))
     var inputs: [String]
 
@@ -150,6 +151,9 @@ struct BinlogInspect: ParsableCommand {
     @Option(help: ArgumentHelp("File with the password for servers. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
     var passwordFile: String?
 
+    @OptionGroup(title: "Archives")
+    var archive: ArchiveOptions
+
     @Option(help: ArgumentHelp("Lowest level of the messages on stderr.", valueName: "level"))
     var logLevel = LogLevel.notice
 
@@ -207,6 +211,10 @@ struct BinlogInspect: ParsableCommand {
             do { _ = try MySQLURL(parsing: input) } catch { throw ValidationError(error.reason) }
         }
         try filter.checkPositions(in: inputs)
+        try archive.check(inputs)
+        guard !follow || inputs.last.map(InputKind.init(of:)) != .archive else {
+            throw ValidationError("--follow cannot wait at the end of an archive; name a node instead, as mysql://user@host:port")
+        }
         guard !follow || resultFile == nil else {
             throw ValidationError("--result-file is created when everything is written, but --follow does not end; redirect stdout instead")
         }
@@ -230,9 +238,6 @@ struct BinlogInspect: ParsableCommand {
         options.stopPosition = filter.stopPosition
         let isForTerminal = resultFile == nil && isatty(STDOUT_FILENO) == 1
         options.isForTerminal = isForTerminal
-        if !follow, format == .summary || resultFile != nil || !TerminalLine.sharesTerminalWithOutput {
-            options.meter = ProgressMeter("binlog-inspect: reading", of: InputKind.byteCount(of: inputs))
-        }
         defer { options.meter?.end() }
         options.logLine = { LogLevel.warning.logLine($0, tool: "binlog-inspect", threshold: logLevel) }
         if follow {
@@ -249,6 +254,10 @@ struct BinlogInspect: ParsableCommand {
         options.print.schemaName = schema.map(Self.shown)
         options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         do throws(ToolError) {
+            options.archives = try archive.open(inputs, selecting: verify ? TransactionFilter() : options.filter, logLine: options.logLine)
+            if !follow, format == .summary || resultFile != nil || !TerminalLine.sharesTerminalWithOutput {
+                options.meter = ProgressMeter("binlog-inspect: reading", of: InputKind.byteCount(of: inputs, options.archives))
+            }
             if let schema {
                 options.print.schema = try SchemaStore(
                     schema, passwordFile: passwordFile, tool: "binlog-inspect", rewrite: options.print.rewrite

@@ -23,10 +23,13 @@ struct DefinitionFeed {
             schema.watch()
             return
         }
-        let meter = options.meter == nil ? nil : ProgressMeter("binlog-inspect: reading definitions", of: InputKind.byteCount(of: inputs))
+        let meter =
+            options.meter == nil
+            ? nil : ProgressMeter("binlog-inspect: reading definitions", of: InputKind.byteCount(of: inputs, options.archives))
         defer { meter?.end() }
         schema.follow(
-            inputs.map { DefinitionWalk.Source($0) }, maxLaterBytes: Self.maxLaterBytes, meter: meter, logLine: options.logLine)
+            inputs.map { DefinitionWalk.Source($0, options.archives) }, maxLaterBytes: Self.maxLaterBytes, meter: meter,
+            logLine: options.logLine)
     }
 
     /// The place in the log of a file that is begun.

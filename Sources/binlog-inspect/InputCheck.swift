@@ -17,8 +17,8 @@ struct InputCheck {
     /// Takes the end of a file that was read with ``verifier``.
     mutating func end(_ reader: borrowing EventReader) { logState = reader.logState }
 
-    /// Forgets the log that was read before a data directory.
-    mutating func beginDirectory() { logState = nil }
+    /// Forgets the log that was read before a data directory or an archive.
+    mutating func beginLog() { logState = nil }
 
     /// Checks a data directory after its files were read, in the same way as a node does when it starts. This includes durable entries that
     /// are not printed because they are not committed.

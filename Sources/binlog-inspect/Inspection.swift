@@ -21,6 +21,8 @@ struct InspectOptions {
     var stopPosition: UInt64?
     /// The value of `--password-file`.
     var passwordFile: String?
+    /// The inputs that are archives.
+    var archives: [String: ArchiveInput] = [:]
     /// Lets another thread end the waiting.
     var stopper = Stopper()
     /// Counts the bytes that were read.
@@ -139,15 +141,16 @@ struct Inspection: ~Copyable {
     // MARK: - Files
 
     private mutating func inspect(_ input: String, follows: Bool) throws(ToolError) {
-        let isDirectory = InputKind(of: input) == .directory
-        if isDirectory { check?.beginDirectory() }
+        let kind = InputKind(of: input)
+        if kind == .directory || kind == .archive { check?.beginLog() }
         try inspectFiles(of: input, follows: follows)
-        if isDirectory, !follows { try check?.endDirectory(input) }
+        if kind == .directory, !follows { try check?.endDirectory(input) }
     }
 
     private mutating func inspectFiles(of input: String, follows: Bool) throws(ToolError) {
         var inputOptions = InputOptions(tool: "binlog-inspect")
         inputOptions.passwordFile = options.passwordFile
+        inputOptions.archives = options.archives
         inputOptions.selection = options.filter
         inputOptions.readsAll = options.verify
         inputOptions.checksFiles = !options.verify

@@ -40,6 +40,7 @@ struct Flashback: ParsableCommand {
               flashback --apply mysql://admin@db1 --dry-run --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23 binlog.000012
               flashback --schema mysql://reader@db1 --table shop.orders --where 'id=42' binlog.000012 > undo.sql
               flashback --not-in http://n1:8707,http://n2:8707 --schema mysql://root@old mysql://repl@old/binlog.000012 > undo.sql
+              flashback --check --since -15m --key-file archive.key s3://logs/shop
               flashback --check --since -15m mysql://repl@db1:3306/binlog.000012
 
             EXIT CODES
@@ -54,7 +55,8 @@ struct Flashback: ParsableCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Binlog or relay-log files, - for stdin, data directories of a node, or servers: mysql://user@host:port[/file].",
+            "Binlog or relay-log files, - for stdin, data directories of a node, archives (s3://bucket/prefix, file:///folder), "
+                + "or servers: mysql://user@host:port[/file].",
             valueName: "input"))
     var inputs: [String]
 
@@ -133,6 +135,9 @@ struct Flashback: ParsableCommand {
     @Option(help: ArgumentHelp("File with the password for servers. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
     var passwordFile: String?
 
+    @OptionGroup(title: "Archives")
+    var archive: ArchiveOptions
+
     @Option(help: ArgumentHelp("Folder for temporary files.", valueName: "folder"))
     var tempDir = "/tmp"
 
@@ -153,6 +158,7 @@ struct Flashback: ParsableCommand {
         guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
         guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
         try filter.checkPositions(in: inputs)
+        try archive.check(inputs)
         if target.url != nil {
             guard !check, outputFile == nil, output == .sql, schema == nil else {
                 throw ValidationError(
@@ -223,6 +229,11 @@ struct Flashback: ParsableCommand {
         undo.stopPosition = filter.stopPosition
         undo.showsProgress = true
         undo.logLine = { [logLevel] line in LogLevel.notice.logLine(line.onOneLine, tool: "flashback", threshold: logLevel) }
+        // --old-schema describes the beginning of the inputs, so no segment may be left out.
+        let selection = oldSchema == nil ? undo.transactions : TransactionFilter()
+        do throws(ToolError) { undo.archives = try archive.open(inputs, selecting: selection, logLine: undo.logLine) } catch {
+            throw report(error)
+        }
         if target.rewind, let url = target.apply { return try rewind(undo, at: url) }
         do throws(ToolError) {
             let server = try target.url.map { url throws(ToolError) in

@@ -30,6 +30,7 @@ extension ToolError {
     fileprivate init(_ error: ClusterError) {
         let code: Code =
             switch error.code {
+            case .damaged: .damaged
             case .unreachable: .unreachable
             case .timedOut: .timedOut
             case .notPermitted: .notPermitted

@@ -54,6 +54,8 @@ struct Undo {
     var warnings: [String] = []
     /// The value of `--password-file`.
     var passwordFile: String?
+    /// The inputs that are archives.
+    var archives: [String: ArchiveInput] = [:]
     /// Writes a line to stderr.
     var logLine: (String) -> Void = { _ in }
     var blockBytes = BlockList.defaultBlockBytes
@@ -73,6 +75,7 @@ struct Undo {
         for warning in warnings { preflight.planner.verdict.warn(warning) }
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
+        inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.
         inputOptions.readsAll = true
@@ -83,7 +86,7 @@ struct Undo {
             try followDefinitions(in: inputs, files, schema)
         } else if !rows.conditions.isEmpty {
             // The threads select rows while the preflight is still reading. All passes must select the same rows, by the same names.
-            let firstMeter = definitionMeter(of: InputKind.byteCount(of: inputs))
+            let firstMeter = definitionMeter(of: InputKind.byteCount(of: inputs, archives))
             defer { firstMeter?.end() }
             files.meter = firstMeter
             let sources = try files.definitionSources(of: inputs)
@@ -92,7 +95,7 @@ struct Undo {
         let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [output, schema] in
             Examination(findings, queue, isForSQL: output == .sql, schema: schema)
         }
-        let meter = showsProgress ? ProgressMeter("flashback: reading", of: InputKind.byteCount(of: inputs)) : nil
+        let meter = showsProgress ? ProgressMeter("flashback: reading", of: InputKind.byteCount(of: inputs, archives)) : nil
         defer { meter?.end() }
         preflight.meter = meter
         files.meter = meter
@@ -170,7 +173,7 @@ struct Undo {
 
     /// Finds out how the schema's tables were altered.
     private func followDefinitions(in inputs: [String], _ files: SeekableInputs, _ schema: SchemaStore) throws(ToolError) {
-        let meter = definitionMeter(of: InputKind.byteCount(of: inputs))
+        let meter = definitionMeter(of: InputKind.byteCount(of: inputs, archives))
         defer { meter?.end() }
         files.meter = meter
         schema.hints = hints

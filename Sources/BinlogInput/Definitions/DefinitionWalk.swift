@@ -1,6 +1,7 @@
 import Common
 import Glibc
 import Log
+import Synchronization
 import ToolArguments
 
 /// Reads the statements of a log that define tables, before the rows of the log are read. The schema has the definitions of today. To find
@@ -16,8 +17,12 @@ package struct DefinitionWalk {
         case copy(of: String, at: String)
         /// A node's data directory.
         case directory(String)
+        case archive(ArchiveInput)
 
-        package init(_ path: String) { self = InputKind(of: path) == .directory ? .directory(path) : .file(path) }
+        /// - Parameter archives: the inputs that are archives.
+        package init(_ path: String, _ archives: [String: ArchiveInput] = [:]) {
+            self = archives[path].map(Self.archive) ?? (InputKind(of: path) == .directory ? .directory(path) : .file(path))
+        }
     }
 
     /// Gets the name of a file that is missing at the end of the log, and the size in bytes of the file before it. Returns copies of the
@@ -55,6 +60,7 @@ package struct DefinitionWalk {
             switch source {
             case .copy(let path, let copy): walk.readFile(path, reading: copy)
             case .directory(let path): walk.readDirectory(path)
+            case .archive(let archive): walk.readArchive(archive)
             case .file(let path): walk.readSeries(of: path, among: sources)
             }
         }
@@ -168,6 +174,20 @@ package struct DefinitionWalk {
         }
     }
 
+    /// An error is reported when the archive's rows are read.
+    private mutating func readArchive(_ archive: ArchiveInput) {
+        nextFile = nil
+        var series = ArchiveSeries(of: archive, readsToEnd: true)
+        do throws(ToolError) {
+            while let part = try series.next() {
+                let segment = part.segment
+                guard done.insert(segment.path).inserted else { continue }
+                log.begin(segment.path)
+                try read(ByteInput(path: segment.path, of: segment.file, size: segment.byteCount), within: .archive, part.timeIndex)
+            }
+        } catch { archive.earlierFailure.withLock { $0 = error } }
+    }
+
     // MARK: - A file
 
     private mutating func readFile(
@@ -176,14 +196,13 @@ package struct DefinitionWalk {
         guard done.insert(InputName.normal(path)).inserted else { return }
         log.begin(path)
         nextFile = nil
-        do throws(ToolError) { try read(copy ?? path, within: bounds, timeIndex) } catch {
+        do throws(ToolError) { try read(ByteInput(path: copy ?? path, expands: true), within: bounds, timeIndex) } catch {
             nextFile = nil
             if !isInput { reportGap("\(error)") }
         }
     }
 
-    private mutating func read(_ path: String, within bounds: LogBounds?, _ timeIndex: TimeIndex?) throws(ToolError) {
-        var input = try ByteInput(path: path, expands: true)
+    private mutating func read(_ input: consuming ByteInput, within bounds: LogBounds?, _ timeIndex: TimeIndex?) throws(ToolError) {
         input.meter = meter
         var walk = FileWalk(reader: try EventReader(input), bounds: bounds, timeIndex: timeIndex)
         while !walk.isAtCommittedEnd, let header = try walk.reader.next() {

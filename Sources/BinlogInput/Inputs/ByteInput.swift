@@ -1,5 +1,6 @@
 import Common
 import Glibc
+import Log
 import MySQLClient
 import ToolArguments
 
@@ -25,6 +26,8 @@ package struct ByteInput: ~Copyable {
     private let isOwned: Bool
     /// The server that sends the bytes; nil if they come from a file.
     private let server: ServerBinlog?
+    /// The source of the bytes if they are not in a local file, but can be read from any offset.
+    private let remote: (any File)?
     /// The source of the bytes if the file is decompressed while it is read.
     private let compressed: CompressedFile?
     /// Waits at the end of a file that may grow.
@@ -71,6 +74,7 @@ package struct ByteInput: ~Copyable {
         self.growth = growth
         self.readBytes = readBytes
         server = nil
+        remote = nil
         buffer = .allocate(byteCount: readBytes, alignment: 16)
     }
 
@@ -78,12 +82,27 @@ package struct ByteInput: ~Copyable {
     package init(path: String, of server: ServerBinlog) {
         self.path = path
         self.server = server
+        remote = nil
         compressed = nil
         growth = nil
         readBytes = Self.readBytes
         isOwned = false
         descriptor = -1
         size = nil
+        buffer = .allocate(byteCount: readBytes, alignment: 16)
+    }
+
+    /// Reads a segment of an archive, which has `size` bytes.
+    package init(path: String, of file: any File, size: UInt64) {
+        self.path = path
+        self.size = size
+        remote = file
+        server = nil
+        compressed = nil
+        growth = nil
+        readBytes = Self.readBytes
+        isOwned = false
+        descriptor = -1
         buffer = .allocate(byteCount: readBytes, alignment: 16)
     }
 
@@ -226,6 +245,14 @@ package struct ByteInput: ~Copyable {
             } catch { throw ToolError(error) }
         }
         if let compressed { return try compressed.read(into: free, meter: meter) }
+        if let remote {
+            let space = UnsafeMutableRawBufferPointer(rebasing: free.prefix(readBytes))
+            do throws(LogError) {
+                let count = try remote.read(at: offset + UInt64(end - start), into: space)
+                meter?.add(count)
+                return count
+            } catch { throw ToolError(error) }
+        }
         while true {
             let count =
                 size == nil

@@ -1,12 +1,34 @@
+import Archive
 import Common
 import Glibc
 import Log
 import MySQLClient
+import ObjectStore
 import ToolArguments
 
 extension ToolError {
-    /// The error for a data directory.
+    /// The error for an archive.
+    package init(_ error: ArchiveError) {
+        let isLogin = [.noCredentials, .wrongCredentials, .denied].contains(error.storeError?.code)
+        let code: Code =
+            switch error.code {
+            case .missing, .damaged, .noKey, .ambiguous: .damaged
+            case .temporary, .changed: .unreachable
+            case .refused: isLogin ? .notPermitted : .failure
+            case .cancelled: .interrupted
+            case .newerFormat, .local: .failure
+            }
+        // The store's own message may begin with the object, too.
+        let reason = error.reason.hasPrefix("\(error.object): ") ? String(error.reason.dropFirst(error.object.count + 2)) : error.reason
+        self.init(code, file: error.object, reason, hint: error.code == .noKey ? "name the file with the key: --key-file FILE" : nil)
+    }
+
+    /// The error for a data directory, or for a file that is read from an archive.
     package init(_ error: LogError) {
+        if let cause = error.cause as? ArchiveError {
+            self.init(cause)
+            return
+        }
         self.init(error.code == .corruption ? .damaged : .failure, file: error.file, offset: error.offset, error.reason, hint: error.hint)
     }
 }

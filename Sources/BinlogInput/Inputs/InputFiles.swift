@@ -1,6 +1,7 @@
 import Common
 import Log
 import MySQLClient
+import Synchronization
 import ToolArguments
 
 /// How ``InputFiles`` reads an input.
@@ -11,6 +12,8 @@ package struct InputOptions {
     package var passwordFile: String?
     /// The login for a server, if it is known already. A password that was typed cannot be read again.
     package var credentials: Credentials?
+    /// The inputs that are archives, by their URLs.
+    package var archives: [String: ArchiveInput] = [:]
     /// The selected transactions. Others may be left out if this saves reading.
     package var selection = TransactionFilter()
     /// Whether all transactions are read, also those that are not selected.
@@ -36,6 +39,7 @@ package struct InputFile {
     fileprivate enum Source {
         case file(FileGrowth?)
         case segment
+        case archived(ArchivedPart)
         case server(ServerBinlog)
     }
 
@@ -63,12 +67,15 @@ package struct InputFile {
         self.progress = progress
     }
 
-    /// Whether the file can be read from any offset, and more than once. Pipes, compressed files and files of servers cannot.
+    /// Nil unless the file is a segment of an archive.
+    package var archived: ArchivedPart? { if case .archived(let part) = source { part } else { nil } }
+
+    /// Whether the file at ``path`` can be read from any offset, and more than once. Pipes, compressed files and files of servers cannot.
     package var isSeekable: Bool {
         switch source {
         case .file: InputKind.isReadableTwice(path) && !CompressedFile.isReadable(path)
         case .segment: true
-        case .server: false
+        case .archived, .server: false
         }
     }
 
@@ -76,6 +83,7 @@ package struct InputFile {
         switch source {
         case .file(let growth): try ByteInput(path: path, growth: growth, expands: true)
         case .segment: try ByteInput(path: path)
+        case .archived(let part): ByteInput(path: path, of: part.segment.file, size: part.segment.byteCount)
         case .server(let binlog): ByteInput(path: path, of: binlog)
         }
     }
@@ -90,12 +98,13 @@ package struct InputFile {
 ///     }
 ///     try files.finish()
 ///
-/// An input is a file, `-` for stdin, a node's data directory, or a server's URL. Read each file before you call ``next()`` again.
+/// An input is a file, `-` for stdin, a node's data directory, or the URL of an archive or a server. Read each file before you call ``next()`` again.
 package final class InputFiles {
     private enum Source {
         case server(ServerBinlog, MySQLURL)
         case log(SegmentSeries)
         case growingLog(LogGrowth)
+        case archive(ArchiveSeries, ArchiveInput)
         /// The next file; nil after the last one.
         case file(String?)
     }
@@ -114,6 +123,11 @@ package final class InputFiles {
                 do { url = try MySQLURL(parsing: input) } catch { throw ClientError(.unsupported, at: "the URL", error.reason) }
                 source = .server(try Self.open(url, options), url)
             } catch { throw ToolError(error) }
+        case .archive:
+            guard let archive = options.archives[input] else { preconditionFailure("an archive is opened before its files are read") }
+            // Damage is reported when it is reached, so that everything before it is printed.
+            if let failure = archive.earlierFailure.withLock({ $0 }), failure.code != .damaged { throw failure }
+            source = .archive(ArchiveSeries(of: archive, readsToEnd: options.readsAll), archive)
         case .directory:
             let series = try SegmentSeries(in: input, options, progress)
             if options.follows {
@@ -137,6 +151,9 @@ package final class InputFiles {
         case .server(let binlog, let url): return try nextFile(of: binlog, url)
         case .log(let series): return try series.next().map { file($0, series.bounds, series.log.timeIndexFiles, before: series.following) }
         case .growingLog(let growth): return try nextSegment(of: growth)
+        case .archive(var series, let archive):
+            defer { source = .archive(series, archive) }
+            return try nextSegment(of: &series, archive)
         case .file(nil): return nil
         case .file(let path?): return try nextFile(path)
         }
@@ -188,6 +205,25 @@ package final class InputFiles {
             "mysql://\(HostPort(host: url.host, port: url.port))/\(name)", argument: argument.withoutPassword, .server(binlog), progress)
         file.isFollowed = options.follows
         return file
+    }
+
+    // MARK: - An archive
+
+    private func nextSegment(of series: inout ArchiveSeries, _ archive: ArchiveInput) throws(ToolError) -> InputFile? {
+        let wanted = options.readsAll ? nil : options.selection.included
+        while let part = try series.next() {
+            if part.followsGap { progress.last = 0 }
+            if let wanted, let end = part.end, SegmentBase(part.segment.startState).passes(wanted, before: SegmentBase(end)) {
+                (progress.last, progress.complete) = (end.index, end.index)
+                continue
+            }
+            var file = InputFile(part.segment.path, argument: archive.argument, .archived(part), progress)
+            file.bounds = .archive
+            if !options.selection.wantsOthers { file.timeIndex = part.timeIndex }
+            return file
+        }
+        if let failure = archive.earlierFailure.withLock({ $0 }) { throw failure }
+        return nil
     }
 
     // MARK: - A data directory

@@ -94,7 +94,8 @@ struct Preflight: ~Copyable {
         } else if let omission = file.bounds?.omission {
             planner.verdict.warn(omission)
         }
-        var bytes = try ByteInput(path: file.readPath, name: path)
+        var bytes = try file.open()
+        defer { file.archived?.closeSource() }
         // The bytes of a copy were counted when it was made.
         bytes.meter = file.isCopy ? nil : meter
         let reader = try EventReader(bytes, verifier: SegmentVerifier(), isSegment: file.bounds != nil)

@@ -15,6 +15,8 @@ final class SeekableInput {
     let timeIndex: TimeIndex?
     let progress: EntryProgress
     private var file: SeekableFile?
+    /// Nil unless the file is a segment of an archive.
+    private(set) var archived: ArchivedCopy?
 
     /// Opens the file itself.
     convenience init(_ input: InputFile) throws(ToolError) {
@@ -24,6 +26,11 @@ final class SeekableInput {
     convenience init(_ input: InputFile, copy: consuming SeekableFile) {
         let readPath = copy.descriptorPath
         self.init(input, copy, readPath: readPath)
+    }
+
+    convenience init(_ input: InputFile, archived: ArchivedCopy) {
+        self.init(input, SeekableFile(archived), readPath: input.path)
+        self.archived = archived
     }
 
     private init(_ input: InputFile, _ file: consuming SeekableFile, readPath: String) {
@@ -38,6 +45,12 @@ final class SeekableInput {
 
     /// Whether the bytes are a copy in a temporary file.
     var isCopy: Bool { readPath != path }
+
+    /// Reads the file from its beginning.
+    func open() throws(ToolError) -> ByteInput {
+        guard let archived else { return try ByteInput(path: readPath, name: path) }
+        return ByteInput(path: path, of: archived, size: archived.size())
+    }
 
     /// Hands over the file. This can be done once.
     func take() -> SeekableFile {
@@ -82,6 +95,7 @@ final class SeekableInputs {
 
     private func open(_ file: InputFile) throws(ToolError) -> SeekableInput {
         if file.isSeekable { return try SeekableInput(file) }
+        if let part = file.archived { return SeekableInput(file, archived: try ArchivedCopy(of: part, in: temporaryFolder)) }
         let copy = try SeekableFile(temporaryIn: temporaryFolder)
         var bytes = try file.open()
         bytes.meter = meter
@@ -103,7 +117,7 @@ final class SeekableInputs {
         var sources: [DefinitionWalk.Source] = []
         for input in inputs where copies[input] == nil {
             guard !InputKind.isReadableTwice(input) || CompressedFile.isReadable(input) else {
-                sources.append(DefinitionWalk.Source(input))
+                sources.append(DefinitionWalk.Source(input, options.archives))
                 continue
             }
             // Each copy is open until it is read.

@@ -1,5 +1,7 @@
+import BinlogInput
 import Common
 import Glibc
+import Log
 import ToolArguments
 
 /// A file that can be read from any offset: an input, or a temporary file that disappears with the process.
@@ -7,6 +9,8 @@ struct SeekableFile: ~Copyable {
     /// The path on the command line.
     let path: String
     private var descriptor: Int32
+    /// The source of the bytes if they are not in the file of the descriptor.
+    private var remote: (any File)?
 
     /// O_TMPFILE of Linux, which Swift does not import: `__O_TMPFILE | O_DIRECTORY`.
     private static let temporaryFlags = O_RDWR | O_CLOEXEC | O_DIRECTORY | 0o20_000_000
@@ -16,6 +20,13 @@ struct SeekableFile: ~Copyable {
         self.path = path
         descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw Self.systemError("cannot be opened", path) }
+    }
+
+    /// Reads an input that is not a local file.
+    init(_ remote: any File) {
+        path = remote.path
+        descriptor = -1
+        self.remote = remote
     }
 
     /// Creates a file without a name.
@@ -51,6 +62,7 @@ struct SeekableFile: ~Copyable {
     mutating func close() {
         if descriptor >= 0 { Glibc.close(descriptor) }
         descriptor = -1
+        remote = nil
     }
 
     /// The path of the open file in `/proc`, for functions that need a path.
@@ -59,18 +71,29 @@ struct SeekableFile: ~Copyable {
     /// Appends `count` bytes from `offset` on to `sink`.
     func read(_ offset: UInt64, _ count: Int, into sink: inout ByteSink) throws(ToolError) {
         _ = try sink.append(capacity: count) { (space) throws(ToolError) in
-            var done = 0
-            while done < count {
-                let result = pread(descriptor, space.baseAddress?.advanced(by: done), count - done, off_t(offset) + off_t(done))
-                if result > 0 {
-                    done += result
-                } else if result == 0 {
-                    throw ToolError(.damaged, file: path, offset: offset, "the file has become shorter since it was checked")
-                } else if errno != EINTR {
-                    throw Self.systemError("cannot be read", path)
-                }
+            try read(offset, into: UnsafeMutableRawBufferPointer(rebasing: space[..<count]))
+            return count
+        }
+    }
+
+    /// Fills `space` with the bytes from `offset` on.
+    func read(_ offset: UInt64, into space: UnsafeMutableRawBufferPointer) throws(ToolError) {
+        var done = 0
+        while done < space.count {
+            let rest = UnsafeMutableRawBufferPointer(rebasing: space[done...])
+            let result: Int
+            do throws(LogError) {
+                result =
+                    try remote?.read(at: offset + UInt64(done), into: rest)
+                    ?? pread(descriptor, rest.baseAddress, rest.count, off_t(offset) + off_t(done))
+            } catch { throw ToolError(error) }
+            if result > 0 {
+                done += result
+            } else if result == 0 {
+                throw ToolError(.damaged, file: path, offset: offset, "the file has become shorter since it was checked")
+            } else if errno != EINTR {
+                throw Self.systemError("cannot be read", path)
             }
-            return done
         }
     }
 

@@ -7,7 +7,7 @@ struct ArchiveCommand: AsyncParsableCommand {
         commandName: "archive",
         abstract: "Shows or changes the archive: a copy of the log in S3 or in a folder.",
         subcommands: [
-            Status.self, Set.self, Off.self, Resume.self, Purge.self,
+            Status.self, Set.self, Off.self, Resume.self, Purge.self, List.self, Fetch.self,
         ]
     )
 

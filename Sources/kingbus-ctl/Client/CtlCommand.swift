@@ -80,6 +80,7 @@ extension ClusterError.Code {
         switch self {
         case .failure: "failure"
         case .usage: "usage"
+        case .damaged: "damaged"
         case .unreachable: "unreachable"
         case .timedOut: "timed_out"
         case .notPermitted: "not_permitted"

@@ -1,11 +1,13 @@
 import ArgumentParser
 import ClusterAPI
+import FilterArguments
+import Log
 import ToolArguments
 
-struct RecoverCommand: AsyncParsableCommand {
+struct RecoverCommand: AsyncParsableCommand, Sendable {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Lets one node continue alone after a majority of its cluster was lost for good.",
+        abstract: "Lets one node continue alone after a majority of its cluster was lost, or restores a cluster from its archive.",
         discussion: """
             Stop kingbus-node on the machine of a remaining node, and run this there, as the user that owns the data directory. The node becomes the \
             only member of a new cluster. It keeps its whole log, the settings, users, consumers and registered servers. Then start it as \
@@ -16,9 +18,15 @@ struct RecoverCommand: AsyncParsableCommand {
 
             Never start the other members again with their old data: two of three can continue the old cluster.
 
+            If all nodes are lost, --from-archive makes a new data directory from the end of the archive. The new cluster reads older \
+            transactions from the archive, and newer ones from the upstream. It writes to the archive only after kingbus-ctl archive resume. \
+            If the command is interrupted, run it again. While the old cluster runs, use only --detached.
+
             EXAMPLES
               sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus --dry-run
               sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus
+              sudo -u kingbus kingbus-ctl recover --from-archive s3://logs/shop /var/lib/kingbus --name n1 --key-file archive.key
+              kingbus-ctl recover --from-archive file:///mnt/archive ./copy --name copy --detached
             """
     )
 
@@ -28,15 +36,38 @@ struct RecoverCommand: AsyncParsableCommand {
     @Flag(help: "Make the node the only member of a new cluster.")
     var forceNewCluster = false
 
+    @Option(help: ArgumentHelp("Make a new data directory from this archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+    var fromArchive: String?
+
+    @Option(help: ArgumentHelp("With --from-archive: the --name of the new node.", valueName: "name"))
+    var name: String?
+
+    @Flag(help: "With --from-archive: make a copy that only serves the log. It has no upstream and no registered servers.")
+    var detached = false
+
+    @OptionGroup var access: ArchiveOptions
+
     @Argument(help: ArgumentHelp("The node's data directory.", valueName: "datadir"), completion: .directory)
     var directory: String
 
     func validate() throws {
-        guard forceNewCluster else { throw ValidationError("Add --force-new-cluster: there is no other way to recover") }
+        guard let fromArchive else {
+            guard forceNewCluster else { throw ValidationError("Add --force-new-cluster, or --from-archive URL if no node is left") }
+            guard name == nil, !detached, !access.isGiven else {
+                throw ValidationError("--name, --detached, --credentials-file, --key-file and --insecure need --from-archive")
+            }
+            return
+        }
+        guard !forceNewCluster else { throw ValidationError("--from-archive always makes a new cluster; leave out --force-new-cluster") }
+        guard let name else { throw ValidationError("--from-archive needs --name: the name with which the node will be started") }
+        guard (1...255).contains(name.utf8.count) else { throw ValidationError("--name must have 1 to 255 bytes") }
+        _ = try access.url(fromArchive)
     }
 
     func run() async throws {
-        do throws(ClusterError) { try await recover() } catch {
+        do throws(ClusterError) {
+            if let fromArchive, let name { try await restore(from: fromArchive, as: name) } else { try await recover() }
+        } catch {
             error.report(as: connection.output)
             throw ExitCode(error.code.rawValue)
         }
@@ -53,7 +84,7 @@ struct RecoverCommand: AsyncParsableCommand {
             LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
         }
         if !isDone, isTable || !confirmation.dryRun {
-            if !confirmation.dryRun { try node.checkIsFree() }
+            if !confirmation.dryRun { try RemainingNode.checkIsFree(node.directory) }
             if try confirmation.allows("Makes \(node.name) the only member of a new cluster", connection.output) {
                 try node.forceNewCluster()
                 isDone = true
@@ -61,5 +92,30 @@ struct RecoverCommand: AsyncParsableCommand {
             }
         }
         if !isTable { Terminal.write(try JSON.encode(node.result(isDone: isDone)) + [UInt8(ascii: "\n")]) }
+    }
+
+    private func restore(from url: String, as name: String) async throws(ClusterError) {
+        let directory = directory.count > 1 && directory.hasSuffix("/") ? String(directory.dropLast()) : directory
+        if !confirmation.dryRun { try RemainingNode.checkIsFree(directory) }
+        do throws(LogError) { try Log.checkCanRestore(in: directory) } catch { throw ClusterError(error) }
+        let cluster = try await blocking { () throws(ClusterError) in
+            do throws(ToolError) { return try LostCluster(in: try access.store(at: url)) } catch { throw ClusterError(error) }
+        }
+        let restored = cluster.settings(isDetached: detached)
+        let report = RestoreReport(
+            cluster: cluster, restored: restored, name: name, directory: directory,
+            answering: detached ? [] : await RemainingNode.answering(of: cluster.state.membership.members), hasKeys: access.keyFile != nil)
+        let isTable = connection.output == .table
+        if isTable { Terminal.write(Array((report.text + "\n").utf8)) }
+        for warning in report.warnings where !isTable {
+            LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
+        }
+        let change = "Makes \(name) the only member of a new cluster in \(directory)"
+        let isAllowed = isTable || !confirmation.dryRun ? try confirmation.allows(change, connection.output) : false
+        if isAllowed {
+            try await blocking { () throws(ClusterError) in try cluster.restore(as: name, in: directory, restored) }
+            if isTable { Terminal.write(Array(report.doneText.utf8)) }
+        }
+        if !isTable { Terminal.write(try JSON.encode(report.result(isDone: isAllowed)) + [UInt8(ascii: "\n")]) }
     }
 }

@@ -8,8 +8,6 @@ import NIOPosix
 
 /// A node that is to continue without the other members, as its data directory shows it.
 struct RemainingNode {
-    private static let columns = 100
-
     let directory: String
     private let recovered: RecoveredLog
     private let state: LogState
@@ -42,8 +40,12 @@ struct RemainingNode {
     /// Finds out which members still run. If the directory is a copy, the node itself can be one of them.
     mutating func findAnswering() async {
         guard !isDone else { return }
-        let asked = isRunning ? others : state.membership.members
-        answering = await withTaskGroup(of: String?.self) { group in
+        answering = await Self.answering(of: isRunning ? others : state.membership.members)
+    }
+
+    /// The names of the members at whose addresses something answers.
+    static func answering(of asked: [Member]) async -> Set<String> {
+        await withTaskGroup(of: String?.self) { group in
             for member in asked {
                 guard let address = HostPort(parsing: member.peerAddress) else { continue }
                 group.addTask {
@@ -68,8 +70,8 @@ struct RemainingNode {
 
     // MARK: - Changing
 
-    /// - Throws: ``ClusterError`` if a node runs there, or would not be able to use the files that this process creates.
-    func checkIsFree() throws(ClusterError) {
+    /// - Throws: ``ClusterError`` if a node runs in the directory, or would not be able to use the files that this process creates.
+    static func checkIsFree(_ directory: String) throws(ClusterError) {
         var status = stat()
         if geteuid() == 0, stat(directory, &status) == 0, status.st_uid != 0 {
             let owner = getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "#\(status.st_uid)"
@@ -100,7 +102,7 @@ struct RemainingNode {
         if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
         let names = others.map { "\($0.name) (\($0.peerAddress)\(answering.contains($0.name) ? ", answers" : ""))" }
         table.add(["other members", names.isEmpty ? "none" : names.joined(separator: ", ")])
-        return table.text + "\n" + Self.wrapped(explanation) + (warning.map { "\n" + Self.wrapped("Warning: " + $0) } ?? "")
+        return table.text + "\n" + Wording.paragraph(explanation) + (warning.map { "\n" + Wording.paragraph("Warning: " + $0) } ?? "")
     }
 
     private var explanation: String {
@@ -120,13 +122,9 @@ struct RemainingNode {
         + "archive off."
 
     var nextSteps: String {
-        Self.wrapped(
+        Wording.paragraph(
             "\(name) is the only member of a new cluster. Start kingbus-node with this data directory, and add nodes with empty ones. Never "
                 + "start the former members with their old data." + (state.settings.archive == nil ? "" : " " + Self.archiveAdvice))
-    }
-
-    private static func wrapped(_ text: String) -> String {
-        Wording.wrapped(text.onOneLine, columns: columns, others: "").map { $0 + "\n" }.joined()
     }
 
     /// The node as `--output json` prints it.

@@ -8,6 +8,8 @@ struct RestoredSettings {
     private static let maintenanceReason = "the cluster was restored from its archive"
 
     private(set) var settings: ClusterSettings
+    /// Whether the cluster has forgotten the upstream and the registered servers.
+    let isDetached: Bool
     /// The events whose hooks had not ended. They are not run again.
     let droppedHooks: [HistoryEvent]
     /// The change of the primary that had begun and now waits; nil if there is none.
@@ -16,10 +18,10 @@ struct RestoredSettings {
     /// - Parameters:
     ///   - archived: the settings at the end of the archive.
     ///   - found: the archive as its objects show it. The options and secrets of `archived` are kept.
-    ///   - isDetached: whether the cluster forgets the upstream and the registered servers.
     ///   - now: seconds since 1970.
     init(_ archived: ClusterSettings, archive found: ArchiveSettings, isDetached: Bool, at now: UInt64) {
         settings = archived
+        self.isDetached = isDetached
         droppedHooks = archived.history.awaitingHook
         // The archive may end before the entry that raised the level. The only member runs this release.
         settings.featureLevel = max(archived.featureLevel, .five)

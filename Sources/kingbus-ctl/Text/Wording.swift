@@ -1,4 +1,5 @@
 import Common
+import FoundationEssentials
 
 /// Numbers and sets as text for people.
 enum Wording {
@@ -82,6 +83,14 @@ enum Wording {
         }
         return lines + [line]
     }
+
+    /// A text in lines of at most 100 columns, each with its line end.
+    static func paragraph(_ text: String, others: String = "") -> String {
+        wrapped(text.onOneLine, columns: 100, others: others).map { $0 + "\n" }.joined()
+    }
+
+    /// `2026-11-21T08:00:00Z`, for seconds since 1970.
+    static func time(_ seconds: UInt64) -> String { Date(timeIntervalSince1970: Double(min(seconds, 1 << 37))).ISO8601Format() }
 
     static let absent = "-"
 }

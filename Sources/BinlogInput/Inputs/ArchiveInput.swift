@@ -1,0 +1,109 @@
+import Archive
+import Common
+import Glibc
+import Log
+import Synchronization
+import ToolArguments
+
+/// An archive as an input. Its end is fixed when it is opened, so each pass of a tool reads the same entries.
+///
+///     let input = try ArchiveInput("s3://logs/shop", store, selecting: filter, logLine: logLine)
+///     var series = ArchiveSeries(of: input, readsToEnd: true)
+///     while let part = try series.next() { read(part.file) }
+///
+/// An archive may have the segments of years. So those that are far from the selected transactions are left out by their names.
+package final class ArchiveInput: Sendable {
+    /// So many segments before and after the selected transactions are still opened. Earlier ones may have the definition of a table, or an XA
+    /// PREPARE.
+    package static let defaultMargin = 100
+    /// A leader may store pieces of a segment while it still uploads the segment before. The tools wait so long for that hole to close.
+    private static let holeTimeout: Duration = .seconds(20)
+    /// A hole stays if the last object is older than this, in seconds.
+    private static let maxHoleAge: UInt64 = 120
+
+    /// The URL as the user has typed it.
+    let argument: String
+    let end: OpenEnd
+    /// The first index of the first closed segment to read; nil if there is none.
+    let firstIndex: UInt64?
+    /// Closed segments from this first index on have no selected transaction.
+    let unselectedIndex: UInt64
+    /// About how many bytes the segments from ``firstIndex`` on have without compression.
+    let estimatedBytes: UInt64
+    /// An error of the search for definitions. The next pass may not meet it, and would then use wrong definitions.
+    let earlierFailure = Mutex<ToolError?>(nil)
+
+    /// Chooses the timeline, and finds its end.
+    ///
+    /// - Parameter margin: see ``defaultMargin``.
+    /// - Throws: `usage` if the URL must name a timeline.
+    package init(
+        _ argument: String, _ store: ArchiveStore, selecting filter: TransactionFilter, margin: Int = defaultMargin,
+        logLine: (String) -> Void
+    ) throws(ToolError) {
+        let catalog = ArchiveCatalog(store, timeline: try store.timelineOfURL())
+        let end: OpenEnd
+        var objects: [ListedObject<SegmentName>] = []
+        var first = 0
+        do throws(ArchiveError) {
+            end = try Self.settledEnd(of: catalog)
+            try end.catalog.forEach { object in
+                objects.append(object)
+                return true
+            }
+            if objects.count > margin { first = max(0, try Self.firstSelected(of: objects, in: end.catalog, filter) - margin) }
+        } catch { throw ToolError(error) }
+        if first > 0, margin > 0 { logLine("\(argument): the first \(first) segments are not read: they are long before the selection") }
+        let until = filter.until ?? .max
+        let last =
+            filter.until == nil ? objects.count : objects.lastIndex { ($0.name.seconds?.lowerBound).map { $0 * 1_000_000 < until } == true }
+        let stored = objects.dropFirst(first).reduce(0) { $0 + Double($1.byteCount) }
+        let ratio = end.lastSegment.map { Double($0.file.size()) / Double(max(1, $0.file.storedByteCount)) } ?? 0
+        self.argument = argument
+        self.end = end
+        firstIndex = objects.dropFirst(first).first?.name.firstIndex
+        unselectedIndex = objects.dropFirst((last ?? -1) + 1 + margin).first?.name.firstIndex ?? .max
+        estimatedBytes = UInt64(min(stored * ratio, 1e18)) + end.tails.reduce(0) { $0 + $1.file.size() }
+    }
+
+    private static func settledEnd(of catalog: ArchiveCatalog) throws(ArchiveError) -> OpenEnd {
+        let deadline = ContinuousClock.now + holeTimeout
+        while true {
+            let end = try catalog.openEnd()
+            guard end.hole != nil, .now < deadline, let written = try catalog.archive.lastWrittenAt(catalog.timeline.id),
+                written > UInt64(clamping: time(nil)) &- maxHoleAge
+            else { return end }
+            sleep(1)
+        }
+    }
+
+    /// The place of the first object that may have selected transactions; the number of objects if none has any.
+    private static func firstSelected(
+        of objects: [ListedObject<SegmentName>], in catalog: ArchiveCatalog, _ filter: TransactionFilter
+    ) throws(ArchiveError) -> Int {
+        var first = 0
+        if let since = filter.since {
+            first = objects.firstIndex { ($0.name.seconds?.upperBound).map { $0 * 1_000_000 >= since } == true } ?? objects.count
+            // A missing segment has no name. The one before the first selected one shows whether there is a gap between them.
+            if first > 0 { _ = try catalog.segment(after: try catalog.segment(beginningWith: objects[first - 1].name.firstIndex).end) }
+        }
+        if let wanted = filter.included, let segment = try catalog.lastSegment(whereStart: { wanted.intersection($0.executed).isEmpty }) {
+            first = max(first, objects.firstIndex { $0.name.firstIndex == segment.name.firstIndex } ?? 0)
+        }
+        return first
+    }
+}
+
+extension ArchiveStore {
+    /// As ``chooseTimeline()``.
+    ///
+    /// - Throws: `usage` with the list of the timelines, if the URL must name one; `failure` if there is no archive.
+    package func timelineOfURL() throws(ToolError) -> Timeline {
+        do { return try chooseTimeline() } catch {
+            var failure = ToolError(error)
+            if error.code == .ambiguous { failure.code = .usage }
+            if error.object == location(of: ""), error.code == .missing { failure.code = .failure }
+            throw failure
+        }
+    }
+}

@@ -1,0 +1,121 @@
+import ArgumentParser
+import BinlogInput
+import ClusterAPI
+import Common
+import FilterArguments
+import Log
+import ToolArguments
+
+extension ArchiveCommand {
+    struct Fetch: ArchiveReadingCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Downloads an archive as plain binlog files. It needs no cluster.",
+            discussion: """
+                Each file is a whole segment, so the first and the last one can also have transactions outside of the times. The last file \
+                is made of the archive's pieces. All bytes are checked. If you name the same folder again, only new and longer files are \
+                downloaded. mysqlbinlog and binlog-inspect read the files.
+
+                EXAMPLES
+                  kingbus-ctl archive fetch s3://logs/shop ./binlogs --since -2h --key-file archive.key
+                  mysqlbinlog ./binlogs/*.binlog | less
+
+                EXIT CODES
+                  0 success, 65 an object is missing, damaged or cannot be decrypted; the files before it are written
+                """
+        )
+
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+        var url: String
+
+        @Argument(help: ArgumentHelp("The folder for the files. It is created if necessary.", valueName: "folder"), completion: .directory)
+        var folder: String
+
+        @Option(
+            parsing: .unconditional,
+            help: ArgumentHelp(
+                "Begin with the first segment that has this time or a later one: 2026-11-21T08:00:00Z, -2h.", valueName: "time"))
+        var since: String?
+
+        @Option(parsing: .unconditional, help: ArgumentHelp("End with the last segment that has an earlier time.", valueName: "time"))
+        var until: String?
+
+        @Option(
+            parsing: .unconditional,
+            help: ArgumentHelp(
+                "Time zone of these times: Europe/Berlin, +02:00, or SYSTEM for this machine's. (default: UTC)", valueName: "zone"))
+        var timeZone: String?
+
+        @OptionGroup var access: ArchiveOptions
+        @OptionGroup var connection: ConnectionOptions
+
+        /// A file as `--output json` prints it.
+        private struct FetchedFile: Encodable {
+            var path: String
+            var bytes: UInt64
+            /// False if the folder had it already.
+            var downloaded: Bool
+        }
+
+        func validate() throws {
+            _ = try access.url(url)
+            _ = try times()
+        }
+
+        private func times() throws(ValidationError) -> TransactionFilter {
+            var filter = TransactionFilter()
+            do throws(TimeText.ParseError) {
+                let text = try TimeText(timeZone: timeZone ?? "UTC")
+                filter = TransactionFilter(
+                    included: nil, excluded: nil, since: try since.map(text.microseconds), until: try until.map(text.microseconds))
+            } catch { throw ValidationError("\(error)") }
+            guard filter.since ?? 0 < filter.until ?? .max else { throw ValidationError("--since must be before --until") }
+            return filter
+        }
+
+        func read() throws(ClusterError) {
+            let filter: TransactionFilter
+            do { filter = try times() } catch { throw ClusterError(.usage, error.message) }
+            var files: [FetchedFile] = []
+            do throws(ToolError) {
+                let input = try ArchiveInput(url, try access.store(at: url), selecting: filter, margin: 0) { _ in }
+                var series = ArchiveSeries(of: input, readsToEnd: false)
+                try prepareFolder()
+                while let part = try series.next(), !part.followsGap {
+                    let file = try fetch(part.segment)
+                    files.append(file)
+                    guard connection.output == .table else { continue }
+                    Terminal.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", already there")\n".utf8))
+                }
+            } catch { throw ClusterError(error) }
+            if files.isEmpty {
+                LogLevel.warning.logLine("the archive has no segment with such times", tool: "kingbus-ctl", threshold: connection.logLevel)
+            }
+            if connection.output == .json { Terminal.write(try JSON.encode(["files": files]) + [UInt8(ascii: "\n")]) }
+        }
+
+        private func prepareFolder() throws(ToolError) {
+            do throws(LogError) { try RealFileSystem().createDirectory(folder) } catch { throw ToolError(error) }
+            // A node's own files have the same names.
+            guard [folder, "\(folder)/.."].allSatisfy({ FileState("\($0)/hardstate") == nil }) else {
+                throw ToolError(
+                    .usage, file: folder, "it belongs to a node's data directory",
+                    hint: "name another folder; kingbus-ctl recover --from-archive makes a data directory")
+            }
+        }
+
+        private func fetch(_ segment: Segment) throws(ToolError) -> FetchedFile {
+            let digits = String(segment.firstIndex)
+            let path = "\(folder)/\(String(repeating: "0", count: 20 - digits.count))\(digits).binlog"
+            if FileState(path) != nil {
+                guard StoredLog.startState(ofSegment: path)?.chain == segment.startState.chain,
+                    let byteCount = try? RealFileSystem().open(path, .read).size(), byteCount <= segment.byteCount
+                else { throw ToolError(.failure, file: path, "the file exists, and is not from this archive", hint: "name another folder") }
+                if byteCount == segment.byteCount { return FetchedFile(path: path, bytes: byteCount, downloaded: false) }
+            }
+            var output = try OutputFile(path: path, mode: 0o640)
+            _ = try segment.readChecked { bytes throws(ToolError) in try output.write(bytes) }
+            try output.finish()
+            return FetchedFile(path: path, bytes: segment.byteCount, downloaded: true)
+        }
+    }
+}

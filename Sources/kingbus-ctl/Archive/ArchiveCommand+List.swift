@@ -1,0 +1,131 @@
+import Archive
+import ArgumentParser
+import BinlogInput
+import ClusterAPI
+import FilterArguments
+import ObjectStore
+import ToolArguments
+
+extension ArchiveCommand {
+    struct List: ArchiveReadingCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the timelines or the segments of an archive. It needs no cluster.",
+            discussion: """
+                A timeline is one history of the log. A new one begins after each restore, and continues an earlier one. The times are those \
+                of the first and the last commit in the closed segments, in UTC; pieces have the transactions after them. This reads only \
+                names, so it needs no key. binlog-inspect --verify URL checks the objects.
+
+                EXAMPLES
+                  kingbus-ctl archive list s3://logs/shop
+                  kingbus-ctl archive list file:///mnt/archive --segments
+                """
+        )
+
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+        var url: String
+
+        @Flag(help: "List each closed segment.")
+        var segments = false
+
+        @OptionGroup var access: ArchiveOptions
+        @OptionGroup var connection: ConnectionOptions
+
+        func validate() throws { _ = try access.url(url) }
+
+        func read() throws(ClusterError) {
+            let timelines: [ListedTimeline]
+            do throws(ToolError) {
+                let store = try access.store(at: url)
+                let named = store.store.url.timeline == nil ? nil : try store.timelineOfURL().id
+                do throws(ArchiveError) {
+                    timelines = try (named.map { [$0] } ?? store.timelineIDs()).map { id throws(ArchiveError) in
+                        try ListedTimeline(id, in: store, keepsSegments: segments)
+                    }
+                } catch { throw ToolError(error) }
+                guard !timelines.isEmpty else { throw ToolError(.failure, file: store.location(of: ""), "there is no archive here") }
+            } catch { throw ClusterError(error) }
+            switch connection.output {
+            case .json: Terminal.write(try JSON.encode(["timelines": timelines]) + [UInt8(ascii: "\n")])
+            case .table: Terminal.write(Array((segments ? Self.segmentTable(timelines) : Self.table(timelines)).text.utf8))
+            }
+        }
+
+        private static func table(_ timelines: [ListedTimeline]) -> Table {
+            var table = Table(["TIMELINE", "CONTINUES", "EARLIEST", "LATEST", "SEGMENTS", "PIECES", "SIZE", "LAST WRITTEN"])
+            for timeline in timelines {
+                let texts = [timeline.continues, timeline.earliest, timeline.latest].map { $0 ?? Wording.absent }
+                table.add(
+                    [timeline.id] + texts + [
+                        "\(timeline.segmentCount)", "\(timeline.pieceCount)", Wording.bytes(timeline.bytes),
+                        timeline.lastWritten ?? Wording.absent,
+                    ])
+            }
+            return table
+        }
+
+        private static func segmentTable(_ timelines: [ListedTimeline]) -> Table {
+            var table = Table(["FIRST ENTRY", "EARLIEST", "LATEST", "SIZE", "OBJECT"])
+            for segment in timelines.flatMap({ $0.segments ?? [] }) {
+                let times = [segment.earliest, segment.latest].map { $0 ?? Wording.absent }
+                table.add(["\(segment.firstIndex)"] + times + [Wording.bytes(segment.bytes), segment.object])
+            }
+            return table
+        }
+    }
+}
+
+/// The objects of one timeline, without those of its ancestors, as `--output json` prints them.
+private struct ListedTimeline: Encodable {
+    struct Segment: Encodable {
+        var firstIndex: UInt64
+        var earliest: String?
+        var latest: String?
+        var bytes: UInt64
+        /// Its name after the archive's prefix.
+        var object: String
+
+        enum CodingKeys: String, CodingKey {
+            case earliest, latest, bytes, object
+            case firstIndex = "first_index"
+        }
+    }
+
+    var id: String
+    var clusterID: String
+    /// The timeline before it.
+    var continues: String?
+    var earliest: String?
+    var latest: String?
+    var segmentCount: Int
+    var pieceCount: Int
+    var bytes: UInt64
+    var lastWritten: String?
+    var segments: [Segment]?
+
+    enum CodingKeys: String, CodingKey {
+        case id, continues, earliest, latest, bytes, segments
+        case clusterID = "cluster_id"
+        case segmentCount = "segment_count"
+        case pieceCount = "piece_count"
+        case lastWritten = "last_written"
+    }
+
+    init(_ id: TimelineID, in store: ArchiveStore, keepsSegments: Bool) throws(ArchiveError) {
+        let timeline = try store.timeline(id)
+        let (pieces, closed) = (try store.list(PieceName.self, in: id), try store.list(SegmentName.self, in: id))
+        self.id = "\(id)"
+        clusterID = "\(timeline.clusterID)"
+        continues = timeline.ancestors.last.map { "\($0.id)" }
+        earliest = closed.compactMap(\.name.seconds?.lowerBound).min().map(Wording.time)
+        latest = closed.compactMap(\.name.seconds?.upperBound).max().map(Wording.time)
+        (segmentCount, pieceCount) = (closed.count, pieces.count)
+        bytes = (closed.map(\.byteCount) + pieces.map(\.byteCount)).reduce(0, &+)
+        lastWritten = (closed.map(\.modifiedAt) + pieces.map(\.modifiedAt)).max().map(Wording.time)
+        guard keepsSegments else { return }
+        segments = closed.map { object in
+            Segment(
+                firstIndex: object.name.firstIndex, earliest: object.name.seconds.map { Wording.time($0.lowerBound) },
+                latest: object.name.seconds.map { Wording.time($0.upperBound) }, bytes: object.byteCount, object: object.name.key)
+        }
+    }
+}

@@ -1,0 +1,137 @@
+import Archive
+import Common
+import ToolArguments
+
+/// What `recover --from-archive` prints.
+struct RestoreReport {
+    let cluster: LostCluster
+    let restored: RestoredSettings
+    let name: String
+    let directory: String
+    /// The names of the old members at whose addresses something answers.
+    let answering: Set<String>
+    /// Whether the archive was read with keys.
+    let hasKeys: Bool
+
+    private var settings: ClusterSettings { restored.settings }
+
+    var text: String {
+        let state = cluster.state
+        var table = Table(["timeline", "\(cluster.timeline)"])
+        table.add(["last commit", cluster.lastCommit.map(Wording.time) ?? Wording.absent])
+        table.add(["last entry", "\(state.index) of term \(state.term)"])
+        table.add(["transactions", Wording.set("\(state.executed)")])
+        if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
+        table.add(["old members", state.membership.members.map(\.name).joined(separator: ", ")])
+        table.add(["upstream", state.settings.upstream.urls.isEmpty ? "none" : state.settings.upstream.urls.joined(separator: " ")])
+        let explanation =
+            restored.isDetached
+            ? "The copy gets no upstream and no registered servers. It serves these transactions, and never writes to the archive."
+            : "The archive has all of these transactions. Kingbus reads later ones from the upstream, if that still has them."
+        return table.text + ([explanation] + warnings.map { "Warning: " + $0 }).map { "\n" + Wording.paragraph($0) }.joined()
+    }
+
+    var warnings: [String] {
+        var warnings: [String] = []
+        if let hole = cluster.hole { warnings.append("\(hole). The restore ends before this hole.") }
+        if !answering.isEmpty {
+            warnings.append(
+                "something answers at the addresses of \(answering.sorted().joined(separator: ", ")). If the old cluster still runs, use "
+                    + "--detached. Otherwise the primary disconnects the two clusters in turn, and each acknowledges commits that the other lacks."
+            )
+        }
+        guard !restored.isDetached else { return warnings }
+        if let change = restored.waitingChange {
+            warnings.append(
+                "the primary \(change.former) was being replaced, and the archive does not show how that ended. Nothing is read until you "
+                    + "have looked at the servers.")
+        }
+        warnings += restored.droppedHooks.map { "a hook may not have run, and is not run again: \($0.kind.rawValue) (\($0.message))." }
+        return warnings
+    }
+
+    var nextSteps: [String] {
+        var steps: [String] = []
+        if FileState("\(directory)/secret") == nil {
+            steps.append(
+                "Copy the old secret file to \(directory)/secret, or name it with --secret-file. If it is lost, make a new one with "
+                    + "(umask 077; openssl rand -hex 32 > \(directory)/secret).")
+        }
+        steps.append("Start the node: kingbus-node --name \(name) --data-dir \(directory), with your other options.")
+        if case let commands = secretCommands, !commands.isEmpty {
+            steps.append("Only if the secret is new, set these again: \(commands.joined(separator: "; ")).")
+        }
+        if hasKeys, settings.archive?.sealedKeys.isEmpty == true {
+            steps.append("The archive ends before the cluster got its key: kingbus-ctl archive set --key-file FILE.")
+        }
+        guard !restored.isDetached else {
+            return steps + ["Read from it, for example with kingbus-ctl pitr. Never run archive resume on this copy."]
+        }
+        if let primary = settings.failover.primary {
+            let check =
+                restored.waitingChange == nil
+                ? "If \(primary.server) is no longer the primary, run kingbus-ctl servers adopt NAME."
+                : "Each server is in maintenance, too. End that with kingbus-ctl maintenance off NAME, first for the server that is or should "
+                    + "become the primary. Kingbus then finishes the change; if that server accepts writes already, run kingbus-ctl servers adopt NAME."
+            steps.append(
+                "The cluster is in maintenance for 7 days, so it changes no server. Look at kingbus-ctl servers list. \(check) Then: kingbus-ctl maintenance off."
+            )
+        }
+        return steps + [
+            "Let the cluster write to the archive again: kingbus-ctl archive resume.", "Add the other nodes, with empty data directories.",
+        ]
+    }
+
+    /// The commands that set everything that is encrypted with the secret.
+    private var secretCommands: [String] {
+        let archive = [
+            settings.archive?.sealedCredentials.isEmpty == false ? " --credentials-file FILE" : "",
+            settings.archive?.sealedKeys.isEmpty == false ? " --key-file FILE" : "",
+        ].joined()
+        let upstream = settings.upstream.sealedPassword.isEmpty || settings.failover.primary != nil ? [] : settings.upstream.urls
+        return (upstream.isEmpty ? [] : ["kingbus-ctl upstream set \(upstream.joined(separator: " ")) --password-file FILE"])
+            + settings.failover.servers.filter { !$0.sealedPassword.isEmpty }.map {
+                "kingbus-ctl servers add \($0.name) \($0.url) --password-file FILE"
+            }
+            + settings.users.map { "kingbus-ctl users passwd \($0.name)" } + (archive.isEmpty ? [] : ["kingbus-ctl archive set" + archive])
+    }
+
+    var doneText: String {
+        Wording.paragraph("\(name) is the only member of a new cluster in \(directory). Next:") + "\n"
+            + nextSteps.enumerated().map { Wording.paragraph("\($0.offset + 1). \($0.element)", others: "   ") }.joined()
+    }
+
+    /// The report as `--output json` prints it.
+    struct Result: Encodable {
+        var node: String
+        var timeline: String
+        var lastCommit: String?
+        var lastTerm: UInt64
+        var lastIndex: UInt64
+        var gtidSet: String
+        var incompleteGTID: String?
+        var hole: String?
+        var detached: Bool
+        var warnings: [String]
+        var nextSteps: [String]
+        var done: Bool
+
+        enum CodingKeys: String, CodingKey {
+            case node, timeline, hole, detached, warnings, done
+            case lastCommit = "last_commit"
+            case lastTerm = "last_term"
+            case lastIndex = "last_index"
+            case gtidSet = "gtid_set"
+            case incompleteGTID = "incomplete_gtid"
+            case nextSteps = "next_steps"
+        }
+    }
+
+    func result(isDone: Bool) -> Result {
+        let state = cluster.state
+        return Result(
+            node: name, timeline: "\(cluster.timeline)", lastCommit: cluster.lastCommit.map(Wording.time), lastTerm: state.term,
+            lastIndex: state.index, gtidSet: "\(state.executed)", incompleteGTID: state.openRun?.gtid.map { "\($0)" },
+            hole: cluster.hole?.description, detached: restored.isDetached, warnings: warnings, nextSteps: nextSteps, done: isDone)
+    }
+}
