@@ -240,7 +240,9 @@ let package = Package(
         ),
         .testTarget(
             name: "IntegrationTests",
-            dependencies: ["BinlogInput", "Common", "CZlib", "TestSupport", .product(name: "Yams", package: "Yams")],
+            dependencies: [
+                "Archive", "BinlogInput", "Common", "CZlib", "Log", "ObjectStore", "TestSupport", .product(name: "Yams", package: "Yams"),
+            ],
             exclude: ["Clients/Python", "Inspection/SQL"], swiftSettings: settings),
         .testTarget(name: "LogTests", dependencies: ["Common", "Log", "TestSupport"], swiftSettings: settings),
         .testTarget(

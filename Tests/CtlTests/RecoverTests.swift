@@ -25,7 +25,7 @@ import TestSupport
         #expect(node.directory == directory.path && node.name == "n1" && !node.isDone)
         #expect(node.text.contains("last entry     3 of term 1\ntransactions   \(SampleDirectory.source):1\n"))
         #expect(node.text.contains("incomplete     \(SampleDirectory.source):2\n"))
-        try node.checkIsFree()
+        try RemainingNode.checkIsFree(node.directory)
         try node.forceNewCluster()
 
         let again = try RemainingNode(directory.path)

@@ -1,0 +1,149 @@
+import Common
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// Clusters that are restored from the archive of a real one.
+    @Suite("Restore from the archive", .serialized) struct ArchiveRestore {
+        private let account = MySQLServer.Account()
+
+        @discardableResult
+        private func control(_ arguments: [String], on node: NodeProcess? = nil) async throws -> String {
+            let admin = node.map { ["--admin", $0.adminURL] } ?? []
+            let environment = ["KINGBUS_REPLICA_PASSWORD": account.password, "MYSQL_PWD": nil]
+            do {
+                return try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + admin, environment: environment).text
+            } catch {
+                throw CommandFailed(description: "\(arguments): \(error)\n\(node?.errors.suffix(3000) ?? "")")
+            }
+        }
+
+        /// - Returns: the transactions that the node has.
+        @discardableResult
+        private func restore(_ place: ArchivePlace, for node: NodeProcess, _ options: String...) async throws -> GTIDSet {
+            let arguments = ["recover", "--from-archive", place.url, node.dataDirectory, "--name", node.name, "--yes", "--output", "json"]
+            let answer = try JSONSerialization.jsonObject(with: Data(try await control(arguments + place.options + options).utf8))
+            return try GTIDSet(parsing: try #require((answer as? [String: Any])?["gtid_set"] as? String))
+        }
+
+        private func expectRows(of primary: MySQLServer, at replica: MySQLServer, _ node: NodeProcess) async throws {
+            let executed = try await primary.executedGTIDSet()
+            do { try await replica.waitToApply(executed) } catch {
+                throw CommandFailed(description: "\(error)\n\(node.errors.suffix(4000))")
+            }
+            #expect(try await replica.tableChecksums("shop") == primary.tableChecksums("shop"))
+        }
+
+        @Test("all nodes and the secret are lost under writes, and an empty replica still gets the primary's rows")
+        func totalLoss() async throws {
+            async let starting = MySQLServer.start("replica")
+            let store = try await TestStore.s3OrFolder()
+            let archived = try await ArchivedCluster.start(nodes: 3, place: try await ArchivePlace(store).encrypted())
+            let (primary, place) = (archived.primary, archived.place)
+            try await archived.write(megabytes: 3)
+            try await archived.purgeLocalLog()
+            let writing = Task {
+                while !Task.isCancelled {
+                    try await primary.execute("INSERT INTO shop.t (note) VALUES (REPEAT('n', 20000)); DO SLEEP(0.05)")
+                }
+            }
+            defer { writing.cancel() }
+            // What the archive has confirmed must be restored. The leader confirms after one interval and one upload.
+            try await archived.write(megabytes: 1)
+            let confirmed = try GTIDSet(parsing: try await archived.waitUntilArchived())
+            await archived.cluster.kill(NodeCluster.names)
+            for name in NodeCluster.names { try archived.cluster.wipe(name) }
+            try await archived.write(megabytes: 1)
+
+            let folder = try TemporaryFolder("restored")
+            let (secret, password) = (
+                try folder.write(String(repeating: "5a", count: 32), to: "secret"), try folder.write(account.password, to: "pw")
+            )
+            try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: secret)
+            let node = try NodeProcess("n1", upstreamPort: nil, as: account, flags: ["--secret-file", secret])
+            let restored = try await restore(place, for: node)
+            let executed = try GTIDSet(parsing: try await primary.executedGTIDSet())
+            #expect(confirmed.isSubset(of: restored) && restored.isSubset(of: executed) && restored != executed)
+            _ = try node.launch()
+            try await eventually("the new secret to be in use") {
+                try await control(["users", "passwd", account.name, "--password-file", password], on: node)
+                return true
+            }
+            try await control(
+                ["upstream", "set", "mysql://\(account.name)@127.0.0.1:\(primary.port)", "--password-file", password], on: node)
+            try await control(["archive", "set"] + place.options, on: node)
+            try await control(["wait", "--gtid", "\(executed)", "--timeout", "110s"], on: node)
+            let list = ["archive", "list", place.url] + place.options
+            #expect(try await control(list).split(separator: "\n").count == 2)
+
+            try await control(["archive", "resume"], on: node)
+            let added = try ["n2", "n3"].map {
+                try NodeProcess($0, upstreamPort: nil, as: account, flags: ["--join", node.adminURL, "--secret-file", secret])
+            }
+            for other in added { try await other.start() }
+            let admin = ([node] + added).map(\.adminURL).joined(separator: ",")
+            try await eventually("three voters") {
+                try await control(["members", "list", "--admin", admin]).matches(of: /follower|leader/).count == 3
+            }
+            // The first node has no address in the restored log. The others must reach it when one of them leads.
+            try await control(["leader", "transfer", "n2", "--admin", admin])
+            let replica = try await starting
+            try await replica.replicate(fromPort: added[1].mysqlPort)
+            writing.cancel()
+            _ = await writing.result
+            try await archived.write(megabytes: 1)
+            try await expectRows(of: primary, at: replica, added[1])
+            let all = try await primary.executedGTIDSet()
+            try await control(["wait", "--gtid", all, "--for", "archive", "--timeout", "110s", "--admin", admin])
+            #expect(try await control(["verify", "--admin", admin]).contains("agree up to entry"))
+
+            // The tools read through both timelines, and the rows of the last transactions can be undone from there.
+            #expect(try await control(list).split(separator: "\n").count == 3)
+            let verified = try await Command.succeed(
+                try Repository.program("binlog-inspect"), ["--verify", "--format", "summary", place.url] + place.options)
+            #expect(verified.errors.isEmpty, "\(verified.errors)")
+            let undone = try GTIDSet(parsing: all).subtracting(restored)
+            let arguments = ["--gtid", "\(undone)", "--schema", "mysql://root@127.0.0.1:\(primary.port)"]
+            let scripts = [folder.file("archive.sql"), folder.file("server.sql")]
+            let flashback = try Repository.program("flashback")
+            try await Command.succeed(flashback, arguments + [place.url] + place.options, output: scripts[0])
+            try await Command.succeed(flashback, arguments + primary.binlogFiles, output: scripts[1])
+            let statements = try scripts.map {
+                try String(contentsOfFile: $0, encoding: .utf8).split(separator: "\n").filter { $0.hasPrefix("DELETE") }
+            }
+            #expect(statements[0].count >= 8 && statements[0] == statements[1])
+        }
+
+        @Test("a detached copy beside the running cluster is a source for pitr, and touches neither the primary nor the archive")
+        func detached() async throws {
+            async let starting = MySQLServer.start("spare")
+            let archived = try await ArchivedCluster.start()
+            let primary = archived.primary
+            try await archived.write(megabytes: 3)
+            let (before, tables) = (try await primary.executedGTIDSet(), try await primary.tableChecksums("shop"))
+            try await primary.execute("DELETE FROM shop.t WHERE id = 2")
+            let mistake = try GTIDSet(parsing: try await archived.waitUntilArchived()).subtracting(try GTIDSet(parsing: before))
+
+            // The copy has the name and all options of the real node.
+            let node = try NodeProcess(
+                "n1", upstreamPort: primary.port, as: account, flags: ["--secret-file", archived.cluster.secretFile])
+            let dryRun = ["recover", "--from-archive", archived.place.url, node.dataDirectory, "--name", "n1", "--dry-run"]
+            #expect(try await control(dryRun).contains("something answers at the addresses of n1"))
+            let restored = try await restore(archived.place, for: node, "--detached")
+            try await archived.cluster["n1"].stop()
+            let objects = archived.place.files()
+            let logins = "SELECT TOTAL_CONNECTIONS FROM performance_schema.users WHERE USER = '\(account.name)'"
+            let loginCount = try await primary.value(logins)
+            try await archived.write(megabytes: 1)
+            try await node.start()
+
+            let spare = try await starting
+            try await control(["pitr", "mysql://root@127.0.0.1:\(spare.port)", "--before", "\(mistake)", "--run"], on: node)
+            #expect(try await spare.executedGTIDSet() == before)
+            #expect(try await spare.tableChecksums("shop") == tables)
+            #expect(try await control(["locate", "--time", "2037-01-01"], on: node).contains("\(restored)"))
+            #expect(try await primary.value(logins) == loginCount && archived.place.files() == objects)
+        }
+    }
+}
