@@ -2,7 +2,6 @@ import Archive
 import ArgumentParser
 import BinlogInput
 import Common
-import Glibc
 import ObjectStore
 import ToolArguments
 
@@ -46,7 +45,10 @@ package struct ArchiveOptions: ParsableArguments, Sendable {
     package func store(at text: String) throws(ToolError) -> ArchiveStore {
         let url: StoreURL
         do { url = try self.url(text) } catch { throw ToolError(.usage, file: "the URL", error.message) }
-        let keys = try keys()
+        let keys: ArchiveKeys
+        do throws(ArchiveKeys.Problem) { keys = if let keyFile { try ArchiveKeys(file: keyFile) } else { .none } } catch {
+            throw ToolError(.failure, file: "--key-file", "\(error)")
+        }
         do throws(StoreError) {
             var options = StoreOptions(allowsPlainHTTP: insecure)
             if let credentialsFile, case .s3(let location) = url.place {
@@ -67,17 +69,5 @@ package struct ArchiveOptions: ParsableArguments, Sendable {
             archives[input] = try ArchiveInput(input, try store(at: input), selecting: filter, logLine: logLine)
         }
         return archives
-    }
-
-    private func keys() throws(ToolError) -> ArchiveKeys {
-        guard let keyFile else { return .none }
-        func unreadable() -> ToolError { ToolError(.failure, file: keyFile, "cannot be read: \(String(cString: strerror(errno)))") }
-        guard let stream = fopen(keyFile, "re") else { throw unreadable() }
-        defer { fclose(stream) }
-        var bytes = [UInt8](repeating: 0, count: ArchiveKeys.maxFileBytes + 1)
-        defer { explicit_bzero(&bytes, bytes.count) }
-        let count = fread(&bytes, 1, bytes.count, stream)
-        guard ferror(stream) == 0 else { throw unreadable() }
-        do { return try ArchiveKeys(keyFile: bytes[..<count]) } catch { throw ToolError(.failure, file: keyFile, "\(error)") }
     }
 }

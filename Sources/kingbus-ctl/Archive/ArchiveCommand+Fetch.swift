@@ -65,8 +65,8 @@ extension ArchiveCommand {
             var filter = TransactionFilter()
             do throws(TimeText.ParseError) {
                 let text = try TimeText(timeZone: timeZone ?? "UTC")
-                filter = TransactionFilter(
-                    included: nil, excluded: nil, since: try since.map(text.microseconds), until: try until.map(text.microseconds))
+                if let since { filter.since = try text.microseconds(since) }
+                if let until { filter.until = try text.microseconds(until) }
             } catch { throw ValidationError("\(error)") }
             guard filter.since ?? 0 < filter.until ?? .max else { throw ValidationError("--since must be before --until") }
             return filter

@@ -38,7 +38,8 @@ extension ArchiveCommand {
                 let store = try access.store(at: url)
                 let named = store.store.url.timeline == nil ? nil : try store.timelineOfURL().id
                 do throws(ArchiveError) {
-                    timelines = try (named.map { [$0] } ?? store.timelineIDs()).map { id throws(ArchiveError) in
+                    let ids = if let named { [named] } else { try store.timelineIDs() }
+                    timelines = try ids.map { id throws(ArchiveError) in
                         try ListedTimeline(id, in: store, keepsSegments: segments)
                     }
                 } catch { throw ToolError(error) }

@@ -4,6 +4,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Log
+import ObjectStore
 import ToolArguments
 
 /// A cluster as the end of its archive shows it.

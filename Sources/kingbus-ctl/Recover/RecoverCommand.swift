@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import FilterArguments
 import Log
 import ToolArguments

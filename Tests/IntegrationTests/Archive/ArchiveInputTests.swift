@@ -58,8 +58,11 @@ extension IntegrationTests {
             let written = try WrittenArchive(segments: 4, place: fault == .noKey ? try await ArchivePlace().encrypted() : nil)
             let (segments, pieces) = (written.place.files(containing: "/segments/"), written.place.files(containing: "/tail/"))
             let object =
-                [.missingPiece, .damagedPiece].contains(fault)
-                ? pieces[2] : segments[[.missingLastSegment, .noKey].contains(fault) ? 2 : 1]
+                switch fault {
+                case .missingPiece, .damagedPiece: pieces[2]
+                case .missingLastSegment, .noKey: segments[2]
+                case .missingSegment, .damagedSegment: segments[1]
+                }
             var bytes = try Data(contentsOf: URL(filePath: object))
             bytes[bytes.count / 8] ^= 1
             switch fault {

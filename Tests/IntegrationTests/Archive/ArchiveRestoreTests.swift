@@ -1,5 +1,6 @@
 import Common
 import Foundation
+import Synchronization
 import TestSupport
 import Testing
 
@@ -43,8 +44,9 @@ extension IntegrationTests {
             let (primary, place) = (archived.primary, archived.place)
             try await archived.write(megabytes: 3)
             try await archived.purgeLocalLog()
+            let isOver = Mutex(false)
             let writing = Task {
-                while !Task.isCancelled {
+                while !isOver.withLock({ $0 }), !Task.isCancelled {
                     try await primary.execute("INSERT INTO shop.t (note) VALUES (REPEAT('n', 20000)); DO SLEEP(0.05)")
                 }
             }
@@ -90,8 +92,8 @@ extension IntegrationTests {
             try await control(["leader", "transfer", "n2", "--admin", admin])
             let replica = try await starting
             try await replica.replicate(fromPort: added[1].mysqlPort)
-            writing.cancel()
-            _ = await writing.result
+            isOver.withLock { $0 = true }
+            try await writing.value
             try await archived.write(megabytes: 1)
             try await expectRows(of: primary, at: replica, added[1])
             let all = try await primary.executedGTIDSet()
