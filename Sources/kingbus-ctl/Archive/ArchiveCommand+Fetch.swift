@@ -11,9 +11,9 @@ extension ArchiveCommand {
         static let configuration = CommandConfiguration(
             abstract: "Downloads an archive as plain binlog files. It needs no cluster.",
             discussion: """
-                Each file is a whole segment, so the first and the last one can also have transactions outside of the times. The last file \
-                is made of the archive's pieces. All bytes are checked. If you name the same folder again, only new and longer files are \
-                downloaded. mysqlbinlog and binlog-inspect read the files.
+                Each file is a whole segment, so the first and the last one can also have transactions outside of the times. The pieces after \
+                the last closed segment become one more file. All bytes are checked. If you name the same folder again, only new and longer \
+                files are downloaded. mysqlbinlog and binlog-inspect read the files.
 
                 EXAMPLES
                   kingbus-ctl archive fetch s3://logs/shop ./binlogs --since -2h --key-file archive.key

@@ -123,7 +123,7 @@ extension IntegrationTests {
                 return (result, try names.map { try Data(contentsOf: URL(filePath: "\(path)/\($0)")) })
             }
             let files = try written.directory.segments.map { try Data(contentsOf: URL(filePath: $0)) }
-            let times = [5, 8].map { "\(WrittenArchive.time(of: $0))" }
+            let times = ([5, 8] as [UInt64]).map { "\(WrittenArchive.time(of: $0))" }
             #expect(try await fetch("all", "--since", times[0], "--until", times[1]).files.prefix(2) == files[1...2])
             #expect(try await fetch("first", "--until", times[0]).files == Array(files[...1]))
             #expect(try await fetch("last", "--since", "\(WrittenArchive.time(of: 11))").files == [files[3]])
