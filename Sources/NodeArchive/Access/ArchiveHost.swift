@@ -7,7 +7,7 @@ import Synchronization
 
 /// What the archive needs from its node: the log, consensus and clocks. The simulation has its own.
 protocol ArchiveHost: Sendable {
-    var catalog: SegmentCatalog { get }
+    var log: Log { get }
     var snapshot: CommittedLog.Snapshot { get }
     /// The term in which this node leads and has applied its own first entry. From then on it has applied all that earlier leaders have archived.
     var leadingTerm: UInt64? { get }
@@ -17,7 +17,6 @@ protocol ArchiveHost: Sendable {
     var time: UInt64 { get }
 
     func random() -> UInt32
-    func sleep(milliseconds: UInt64)
 
     /// Calls `proposal` on the loop of consensus, and blocks until the outcome is known or the time for that is over.
     ///
@@ -28,6 +27,8 @@ protocol ArchiveHost: Sendable {
 }
 
 extension ArchiveHost {
+    var catalog: SegmentCatalog { log.catalog }
+
     /// The first segment of the log that no committed entry has purged.
     var firstLocalIndex: UInt64 { catalog.purgeFloor(snapshot.state) }
 
@@ -73,7 +74,7 @@ final class ConsensusHost: ArchiveHost {
 
     init(_ consensus: Consensus) { self.consensus = consensus }
 
-    var catalog: SegmentCatalog { consensus.log.catalog }
+    var log: Log { consensus.log }
     var snapshot: CommittedLog.Snapshot { consensus.committed.snapshot }
 
     var leadingTerm: UInt64? {
@@ -85,11 +86,6 @@ final class ConsensusHost: ArchiveHost {
     var time: UInt64 { UnixTime.now.seconds }
 
     func random() -> UInt32 { .random(in: 0 ... .max) }
-
-    func sleep(milliseconds: UInt64) {
-        let (monitor, deadline) = (Monitor(), MonotonicTime.inMilliseconds(milliseconds))
-        monitor.locked { while monitor.wait(until: deadline) {} }
-    }
 
     func propose(
         _ proposal: @escaping @Sendable (Consensus, @escaping @Sendable (Consensus.Outcome) -> Void) throws -> Void

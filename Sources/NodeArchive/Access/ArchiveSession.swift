@@ -117,6 +117,25 @@ extension ArchiveHost {
     func newTimelineID(after others: [TimelineID]) -> TimelineID {
         TimelineID(beganAt: max(time, others.max().map { $0.beganAt + 1 } ?? 0), random: random())
     }
+
+    /// Writes `timeline.json` of the committed timeline, and commits that.
+    func storeTimeline(of catalog: ArchiveCatalog, _ settings: ArchiveSettings, in term: UInt64) throws {
+        try catalog.archive.write(
+            Timeline(
+                id: catalog.timeline.id, clusterID: snapshot.state.clusterID, firstIndex: catalog.timeline.firstIndex,
+                ancestors: catalog.lineage.dropLast()))
+        try change(settings, in: term) { $0.isTimelineStored = true }
+    }
+}
+
+extension ArchiveStore {
+    /// The newest timeline whose description can be read; nil if there is none. Each was checked against those before it, so all are of its cluster.
+    func owner() throws(ArchiveError) -> Timeline? {
+        for id in try timelineIDs().reversed() {
+            do { return try timeline(id) } catch { if !error.isDamage { throw error } }
+        }
+        return nil
+    }
 }
 
 extension ArchiveSettings {

@@ -19,8 +19,6 @@ package final class ArchiveOperations: Sendable {
 
     /// A person waits for the answer, and gets the cause at once.
     private static let limits = StoreLimits(idleMilliseconds: 3000, retryMilliseconds: 1000)
-    /// How long a call waits until its new timeline is in the store, so that tools find it afterwards.
-    private static let timelineMilliseconds: UInt64 = 1500
     private static let watchedIntervals: UInt64 = 3
     /// A watch that nobody has asked about for so long after its end begins again.
     private static let staleWatchMilliseconds: UInt64 = 60_000
@@ -56,11 +54,10 @@ package final class ArchiveOperations: Sendable {
             if seen.map(ArchiveOpener.Login.init) != ArchiveOpener.Login(next) || order.isNew {
                 let archive = try opener.connect(next, limits: Self.limits)
                 defer { archive.store.cancel() }
-                let timelines = try archive.timelineIDs()
-                if isMoved { try checkOwner(of: timelines, in: archive, is: state.clusterID) }
+                try checkOwner(of: archive, is: state.clusterID)
                 try probe(archive.store)
                 if seen == nil || order.isNew {
-                    id = host.newTimelineID(after: timelines + next.timelines.compactMap { TimelineID($0.id) })
+                    id = host.newTimelineID(after: try archive.timelineIDs() + next.timelines.compactMap { TimelineID($0.id) })
                 } else if isMoved, let lack = try lack(in: try ArchiveCatalog(archive, next, in: host.catalog), next) {
                     throw ArchiveRefusal(
                         .incomplete, "the new URL does not have the cluster's archive: \(lack)",
@@ -68,7 +65,8 @@ package final class ArchiveOperations: Sendable {
                 }
             }
             try commit(order, next, beginning: id, after: seen, in: term)
-            if id != nil { awaitTimeline() }
+            // The same request without `isNew` completes one that has failed here.
+            if id != nil || (order.url != nil && seen?.lastGapAt == nil) { try storeTimeline(in: term) }
         }
     }
 
@@ -98,19 +96,11 @@ package final class ArchiveOperations: Sendable {
     }
 
     /// Two clusters under one prefix would leave tools without a way to choose.
-    private func checkOwner(of timelines: [TimelineID], in archive: ArchiveStore, is clusterID: SourceID) throws {
-        for id in timelines.reversed() {
-            let owner: SourceID
-            do { owner = try archive.timeline(id).clusterID } catch {
-                guard error.code == .missing else { throw error }
-                continue
-            }
-            // Each timeline was checked against the ones before it.
-            guard owner != clusterID else { return }
-            throw ArchiveRefusal(
-                .otherCluster, "\(archive.location(of: id.fileKey)) belongs to the cluster \(owner), and this is \(clusterID)",
-                hint: "Give each cluster a prefix or a folder of its own.")
-        }
+    private func checkOwner(of archive: ArchiveStore, is clusterID: SourceID) throws {
+        guard let owner = try archive.owner(), owner.clusterID != clusterID else { return }
+        throw ArchiveRefusal(
+            .otherCluster, "\(archive.location(of: owner.id.fileKey)) belongs to the cluster \(owner.clusterID), and this is \(clusterID)",
+            hint: "Give each cluster a prefix or a folder of its own.")
     }
 
     /// Tries each kind of request that the archive needs, so that a missing permission shows now and not at the first purge.
@@ -138,7 +128,11 @@ package final class ArchiveOperations: Sendable {
     /// Which of the timeline's description and its last recorded segment the store lacks; nil if it has both.
     private func lack(in catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws(ArchiveError) -> ArchiveError? {
         do throws(ArchiveError) {
-            if settings.isTimelineStored { try catalog.checkTimeline() }
+            if settings.isTimelineStored {
+                try catalog.checkTimeline()
+            } else if try catalog.archive.owner() == nil {
+                return ArchiveError(.missing, catalog.archive.location(of: ""), "it has no timeline")
+            }
             if settings.hasSegments, let next = catalog.following { _ = try catalog.name(of: ClosedSegment(before: next)) }
             return nil
         } catch {
@@ -159,6 +153,7 @@ package final class ArchiveOperations: Sendable {
         try asLeader { term, state in
             guard let seen = state.settings.archive else { throw ArchiveRefusal.off }
             let catalog = try ArchiveCatalog(try opener.open(seen, limits: Self.limits), seen, in: host.catalog)
+            try checkOwner(of: catalog.archive, is: state.clusterID)
             if !force { try checkMayResume(catalog, seen) }
             let id = host.newTimelineID(after: try catalog.archive.timelineIDs() + catalog.lineage.map(\.id))
             let continued = try continuation(of: seen, catalog, as: id)
@@ -176,7 +171,7 @@ package final class ArchiveOperations: Sendable {
                 }
                 archive = next
             }
-            awaitTimeline()
+            try storeTimeline(in: term)
         }
     }
 
@@ -272,9 +267,9 @@ package final class ArchiveOperations: Sendable {
         }
     }
 
-    private func awaitTimeline() {
-        wake()
-        let deadline = host.uptime + Self.timelineMilliseconds
-        while host.snapshot.state.settings.archive?.isTimelineStored == false, host.uptime < deadline { host.sleep(milliseconds: 20) }
+    /// The writer would do this, too, but not in an empty store.
+    private func storeTimeline(in term: UInt64) throws {
+        guard let settings = host.snapshot.state.settings.archive, !settings.isTimelineStored, settings.pause == nil else { return }
+        try host.storeTimeline(of: try opener.catalog(settings, following: nil, limits: Self.limits), settings, in: term)
     }
 }

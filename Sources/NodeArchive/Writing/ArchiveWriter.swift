@@ -54,6 +54,7 @@ struct ArchiveWriter {
         if progress.tailIndex < settings.archivedBelow, let first = host.catalog.segment(beginningWith: settings.archivedBelow) {
             setTail(first.startState, pieceCount: 0)
         }
+        if settings.isTimelineStored, host.firstLocalIndex <= settings.archivedBelow { failures[.timeline] = nil }
         if progress.tailIndex >= visibleIndex { failures[.tail] = nil }
         return ArchiveDecision(
             now: host.uptime, archive: settings, firstLocalIndex: host.firstLocalIndex, visibleIndex: visibleIndex,
@@ -114,13 +115,16 @@ struct ArchiveWriter {
             metadata: ["timeline": "\(id)", "former_timeline": "\(seen.timeline.id)"])
     }
 
+    /// An empty store may be a folder that is not mounted. Segments that were recorded there would be gone when the mount returns. So only a
+    /// person begins a timeline in an empty store: see ``ArchiveOperations``.
     private func storeTimeline(_ settings: ArchiveSettings) throws {
+        guard let term = session.key.term else { return }
         let catalog = try session.catalog(settings)
-        try catalog.archive.write(
-            Timeline(
-                id: catalog.timeline.id, clusterID: host.snapshot.state.clusterID, firstIndex: catalog.timeline.firstIndex,
-                ancestors: catalog.lineage.dropLast()))
-        try session.change(settings) { $0.isTimelineStored = true }
+        guard try catalog.archive.owner()?.clusterID == host.snapshot.state.clusterID else {
+            throw ArchiveError(
+                .missing, catalog.archive.location(of: ""), "it has no timeline of this cluster: the store was emptied, or is not mounted")
+        }
+        try host.storeTimeline(of: catalog, settings, in: term)
     }
 
     // MARK: - Comparing
@@ -215,6 +219,8 @@ struct ArchiveWriter {
 
     private func objectWriter(_ settings: ArchiveSettings) throws -> ObjectWriter {
         let catalog = try session.catalog(settings)
+        // An object in a folder that is not mounted would count as archived, and be hidden when the mount returns.
+        try catalog.checkTimeline()
         return ObjectWriter(catalog.archive, timeline: catalog.timeline.id) { [session] in session.isCancelled }
     }
 
@@ -225,7 +231,8 @@ struct ArchiveWriter {
 
     private mutating func uploadSegment(_ settings: ArchiveSettings) throws {
         let (segment, contents) = try closedSegment(settings)
-        stored[segment.firstIndex] = try objectWriter(settings).writeSegment(segment, contents: contents)
+        let index = host.log.timeIndexFiles.index(ofSegmentBefore: contents.end)
+        stored[segment.firstIndex] = try objectWriter(settings).writeSegment(segment, contents: contents, index: index)
         progress.stage = .stored
     }
 
