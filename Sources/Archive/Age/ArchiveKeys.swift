@@ -1,4 +1,5 @@
 import Common
+import Glibc
 
 /// The keys of an archive, from files of `age-keygen`. The first one encrypts, and all decrypt. Without keys, objects are not encrypted.
 ///
@@ -43,7 +44,8 @@ package struct ArchiveKeys: Equatable, Sendable {
         for (number, line) in text.split(separator: lineEnd, omittingEmptySubsequences: false).enumerated() {
             // Files that were joined have byte-order marks inside, and text that was pasted has spaces of all kinds.
             let word = line.prefix { $0 != UInt8(ascii: "#") }.filter { $0 > UInt8(ascii: " ") && $0 < 0x7f }
-            if word.isEmpty { continue }
+            // age-keygen also prints the public key, and a copy from the terminal has that line.
+            if word.isEmpty || word.starts(with: "Publickey:".utf8) { continue }
             guard let secret = Bech32.decode(word, prefix: Self.secretPrefix).map({ SecretBytes($0) }), secret.count == X25519.byteCount
             else {
                 throw Problem(description: "line \(number + 1) \(Self.misfit(word))")
@@ -54,10 +56,23 @@ package struct ArchiveKeys: Equatable, Sendable {
         try self.init(distinct: keys)
     }
 
+    /// Reads a file or a pipe as ``init(keyFile:)`` does.
+    ///
+    /// - Throws: ``Problem`` with a phrase that begins with the path.
+    package init(file path: String) throws(Problem) {
+        func unreadable() -> Problem { Problem(description: "\(path) cannot be read: \(String(cString: strerror(errno)).lowercased())") }
+        guard let file = fopen(path, "re") else { throw unreadable() }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: Self.maxFileBytes + 1)
+        let count = fread(&bytes, 1, bytes.count, file)
+        guard ferror(file) == 0 else { throw unreadable() }
+        do { try self.init(keyFile: bytes[..<count]) } catch { throw Problem(description: "\(path): \(error)") }
+    }
+
     /// What a line is that is not a key.
     private static func misfit(_ word: some Sequence<UInt8>) -> String {
         func begins(_ prefixes: String...) -> Bool { prefixes.contains { word.starts(with: $0.utf8) } }
-        if begins("age1", "Publickey:") {
+        if begins("age1") {
             return "is a public key; the archive also needs to decrypt, so give the file that age-keygen wrote"
         }
         if begins("age-encryption.org", "-----BEGINAGE") { return "begins an encrypted file; decrypt the key file with age -d first" }
