@@ -199,9 +199,9 @@ struct ArchiveKeeper {
         }
         // A late upload of a former leader changes an object's size, and a purge does not count the segments that it finds missing.
         try session.change(settings) { archive in
-            guard archive.floor == settings.floor else { throw ArchiveRefusal.changed }
-            archive.segmentCount = archive.segmentCount &- settings.segmentCount &+ segmentCount
-            archive.byteCount = archive.byteCount &- settings.byteCount &+ byteCount
+            // If the archive has moved on, the next count corrects the numbers.
+            guard (archive.floor, archive.archivedBelow) == (settings.floor, settings.archivedBelow) else { return }
+            (archive.segmentCount, archive.byteCount) = (segmentCount, byteCount)
         }
     }
 }

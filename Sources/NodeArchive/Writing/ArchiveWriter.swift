@@ -254,7 +254,7 @@ struct ArchiveWriter {
             guard archive.archivedBelow == settings.archivedBelow else { throw ArchiveRefusal.changed }
             archive.archivedBelow = next
             archive.segmentCount += 1
-            archive.byteCount += byteCount
+            archive.byteCount &+= byteCount
         }
     }
 }

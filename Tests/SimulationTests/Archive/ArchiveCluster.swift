@@ -116,7 +116,7 @@ final class ArchiveCluster {
     func tick() throws {
         for node in nodes where !isLost {
             if let process = node.process {
-                process.loop.advanceTime(by: .milliseconds(1))
+                process.loop.advanceTime(by: .milliseconds(250))
             } else if world.round >= node.downUntil {
                 try start(node)
             }
@@ -132,7 +132,7 @@ final class ArchiveCluster {
             if node.cutUntil <= world.round { messages += outgoing.compactMap { Self.expand($0, from: process) } }
         }
         if node.level == .supported { process.archiver = SimulatedArchiver(process.consensus, of: self, in: world) }
-        process.consensus.start(tick: .milliseconds(1))
+        process.consensus.start(tick: .milliseconds(250))
     }
 
     /// Writes and delivers until nothing is left, and shows the result to the oracle.

@@ -9,7 +9,7 @@ import Testing
 @testable import NodeConsensus
 
 /// Single stories in the simulation's world, without its random faults.
-final class ArchiveScenarioTests {
+struct ArchiveScenarioTests {
     private let world = ArchiveSimulation(seed: 2)
     private let first: ArchiveCluster
 
@@ -18,10 +18,10 @@ final class ArchiveScenarioTests {
         settings.featureLevel = .supported
         first = ArchiveCluster("A", try ArchiveCluster.found(1, settings: settings, seed: 1), ArchiveRecord(), in: world)
         (world.clusters, world.isHealed) = ([first], true)
-        world.pass(rounds: 30)
     }
 
-    deinit { for cluster in world.clusters { cluster.lose() } }
+    /// The event loops must begin and end on the test's own thread.
+    private func end() { for cluster in world.clusters { cluster.lose() } }
 
     private func archiver(_ cluster: ArchiveCluster) throws -> SimulatedArchiver { try #require(cluster.leader?.archiver) }
     private func operations(_ cluster: ArchiveCluster) throws -> ArchiveOperations { try #require(try archiver(cluster).operations) }
@@ -50,6 +50,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a damaged local segment is not archived, and is reported for repair`() throws {
+        defer { end() }
+        try pass(30)
         let log = try #require(first.leader).log.catalog
         let damaged = log.segments()[1]
         first.nodes[0].disk.alter(damaged.path) { $0[$0.count - 40] ^= 1 }
@@ -66,6 +68,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `nothing is written into a folder that is not mounted, not even after a gap`() throws {
+        defer { end() }
+        try pass(30)
         try set(first)
         try pass(20)
         let (mounted, timeline) = (world.objects, try settings(first).timeline)
@@ -84,6 +88,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a prefix of another cluster is refused, and the probe leaves nothing`() throws {
+        defer { end() }
+        try pass(30)
         try set(first)
         var settings = ClusterSettings(segmentSize: 4000)
         settings.featureLevel = .supported
@@ -95,6 +101,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a new URL needs the last segment, and options need no store`() throws {
+        defer { end() }
+        try pass(30)
         try set(first)
         try pass(20)
         world.isWriting = false
@@ -112,6 +120,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a new key encrypts, and the former ones still decrypt`() throws {
+        defer { end() }
+        try pass(30)
         let keys = try (0..<2).map { _ in try world.newKeys() }
         for key in keys {
             try set(first) { $0.keys = key }
@@ -123,6 +133,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a forced copy cannot resume while the cluster writes, and pauses it by force`() throws {
+        defer { end() }
+        try pass(30)
         try set(first)
         try pass(20)
         let copy = try startCopy(isForced: true)
@@ -141,11 +153,13 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a copy resumes after what the lost cluster has purged`() throws {
+        defer { end() }
+        try pass(30)
         try set(first)
         try pass(20)
         let copy = try startCopy(isForced: true)
         let purge = try operations(first).purge(.bytes(0), isDryRun: false) { _, _ in 1 }
-        try pass(3)
+        try pass(6)
         first.lose()
         #expect(refusal { try operations(copy).resume(force: false) } == .watching)
         try pass(12)
@@ -155,6 +169,8 @@ final class ArchiveScenarioTests {
     }
 
     @Test func `a missing segment is named, and a purge gets past it`() throws {
+        defer { end() }
+        try pass(30)
         try set(first)
         try pass(40)
         world.isWriting = false

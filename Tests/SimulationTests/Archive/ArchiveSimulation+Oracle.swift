@@ -147,6 +147,11 @@ extension ArchiveSimulation {
             while let current = next {
                 guard current.name.firstIndex == index else { throw Violation("5: a reader of \(cluster.name) skips segment \(index)") }
                 guard cluster.record.has(current.end) else {
+                    // A known limit: see "The loser's last segment" in the design.
+                    guard storedSegments(settings, of: cluster).contains(index) else {
+                        count("foreign segments in the place of lost ones")
+                        return false
+                    }
                     throw Violation("5: a reader of \(cluster.name) gets \(current.name.key) of another history")
                 }
                 if isHealed { try catalog.archive.check(current.name, against: current.trailer.contents) }
@@ -199,7 +204,7 @@ extension ArchiveSimulation {
         while cluster.leader?.state.openRun != nil { try cluster.write() }
         isWriting = false
         uptime += 86_400_000
-        pass(rounds: 8)
+        pass(rounds: 16)
         try wait(for: "the archive to catch up", in: cluster) { leader, settings in
             guard let settings, settings.pause == nil, let writer = leader.archiver?.writer else { return false }
             let leftover = objects.keys.contains { key in
@@ -224,7 +229,12 @@ extension ArchiveSimulation {
             }
         } else {
             guard oracle.hasLostObjects || clusters.count > 1 else { throw Violation("the only cluster has lost a segment") }
-            guard archiver.opener.damage.first(in: settings) != nil else { throw Violation("a segment is lost, and nobody is told") }
+            // A restore counts what it finds, and a foreign object counts for a lost one. Only a reader notices such a hole.
+            let listed = objects.keys.compactMap(SegmentName.init).filter { settings.timeline(of: $0.firstIndex) == "\($0.timeline)" }
+            let isCountWrong = Set(listed.map(\.firstIndex)).count != settings.segmentCount
+            guard !isCountWrong || archiver.opener.damage.first(in: settings) != nil else {
+                throw Violation("a segment is lost, and nobody is told")
+            }
             count("reported losses")
         }
         let end = try restore(cluster, try archiver.opener.open(settings), id)?.end

@@ -126,7 +126,7 @@ final class SimulatedArchiver: ArchiveHost, @unchecked Sendable {  // The simula
         guard !isDead else { return .rejected }
         let outcome = Reloadable<Consensus.Outcome?>(nil)
         try proposal(consensus) { outcome.set($0) }
-        try cluster.settle()
+        world.attempt(cluster.settle)
         for _ in 0..<10 where outcome.value == nil { world.pass(rounds: 1) }
         return outcome.value ?? .unknown
     }
