@@ -1,3 +1,4 @@
+import Archive
 import ClusterAPI
 import Common
 import HTTPTypes
@@ -5,6 +6,7 @@ import Log
 import NIOCore
 import NIOPosix
 import NodeAdmin
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodeServing
@@ -31,6 +33,11 @@ extension Node {
             throw AdminError(
                 .serviceUnavailable, code: AdminClient.searchingReason, message: "the node is still making the time index of its log",
                 hint: "Ask again. The search continues where it has stopped.")
+        } catch let error as ArchiveError {
+            archiveOpener.damage.note(error)
+            throw AdminError(
+                .badGateway, code: "archive_unreadable", message: "the archive cannot be searched: \(error)",
+                hint: "To search only the node's log for a time, give --after with the GTIDs before one of its segments.")
         } catch {
             log.catalog.suspect(error)
             throw AdminError(
