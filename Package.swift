@@ -115,7 +115,7 @@ let package = Package(
         .target(
             name: "NodeServing",
             dependencies: [
-                "Archive", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
+                "Archive", "Common", "Log", "MySQLClient", "NodeArchive", "NodeBase", "NodeConsensus", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
