@@ -7,6 +7,7 @@ import NIOSSL
 import NodeArchive
 import NodeBase
 import NodeConsensus
+import ObjectStore
 import Synchronization
 
 /// What all connections of the MySQL port share.
@@ -138,7 +139,9 @@ package final class MySQLService: Sendable {
         guard let archive, let settings = snapshot.state.settings.archive else {
             return CutSearch(catalog, snapshot, timeIndexes, isOver: isOver)
         }
-        return CutSearch(catalog, snapshot, timeIndexes, archive: { try archive.open(settings) }, isOver: isOver)
+        // A client of the API waits for ten seconds, and should learn that the store does not answer.
+        let limits = StoreLimits(idleMilliseconds: 4000, retryMilliseconds: 3000)
+        return CutSearch(catalog, snapshot, timeIndexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
     }
 
     /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone.

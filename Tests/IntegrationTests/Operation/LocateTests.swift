@@ -43,7 +43,7 @@ extension IntegrationTests {
             return (executed, end.file, end.position)
         }
 
-        @Test("a time and a GTID lead to the primary's own transaction, with and without the files of the index")
+        @Test("a time and a GTID lead to the primary's own transaction, with and without the files of the index, and in the archive")
         func timeAndGTID() async throws {
             let primary = try await MySQLServer.start("primary", options: ["--innodb-flush-log-at-trx-commit=0"])
             try await primary.create()
@@ -82,6 +82,14 @@ extension IntegrationTests {
             try FileManager.default.removeItem(atPath: "\(directory)/index")
             #expect(try await inspect() == printed)
             #expect(try await Self.locate(cluster, "--gtid", found.gtid) == cut)
+
+            let archived = ArchivedCluster(primary: primary, cluster: cluster, place: try ArchivePlace())
+            try await archived.setArchive()
+            try await archived.purgeLocalLog()
+            try await eventually("the indexes of purged segments to be gone") { count("index") == 0 }
+            #expect(try await Self.locate(cluster, "--gtid", found.gtid) == cut)
+            #expect(try await Self.locate(cluster, "--time", "2026-01-05T08:15:00Z") == cut)
+            withExtendedLifetime(archived) {}
         }
     }
 }
