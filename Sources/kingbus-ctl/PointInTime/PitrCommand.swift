@@ -140,11 +140,9 @@ struct PitrCommand: CtlCommand {
     /// With `--run`, this first makes sure that no other command works on the server.
     private func read(_ mysql: MySQLConnection) throws(ClusterError) -> RestoredServer {
         do throws(ClientError) {
-            let restored = try RestoredServer(of: mysql)
-            guard isRun, restored.facts.release >= RecoveryPlan.oldestRelease, restored.facts.grants != nil else { return restored }
-            let lock = try mysql.query("SELECT GET_LOCK('\(RecoveryPlan.channel)', \(Self.lockSeconds))")
-            // The other command may have changed the server until now.
-            if lock.text(row: 0, column: 0) == "1" { return try RestoredServer(of: mysql) }
+            let locking = "SELECT GET_LOCK('\(RecoveryPlan.channel)', \(Self.lockSeconds))"
+            let isFree = isRun ? try mysql.query(locking).text(row: 0, column: 0) == "1" : true
+            if isFree { return try RestoredServer(of: mysql) }
         } catch { throw ClusterError(error) }
         throw .refusal(
             "another kingbus-ctl pitr works on it",

@@ -19,8 +19,8 @@ extension RestoredServer {
         if let owner = ownerOfUUID(in: status, registered: registered, log: log) {
             throw .refusal(
                 "it has the server_uuid of \(owner), so it may be that server",
-                "name the server with the restored backup; if this is that one, stop it, remove auto.cnf from its data directory, and start it"
-                    + " with --skip-replica-start --super-read-only")
+                "name the server with the restored backup; only if you have restored a copy of a data directory here, stop the server, remove"
+                    + " auto.cnf, and start it with --skip-replica-start --super-read-only")
         }
         try checkPrivileges()
         try checkUse()

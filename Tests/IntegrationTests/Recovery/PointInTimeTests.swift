@@ -61,13 +61,12 @@ extension IntegrationTests {
 
         private func refusals(_ site: RecoverySite, _ accident: Accident) async throws {
             let cut = ["--before", accident.update]
-            let source = accident.update.prefix { $0 != ":" }
             try await site.expectRefusal("server_uuid of the upstream", cut, on: site.primary)
-            try await site.expectRefusal("from after the cut", ["--before", "\(source):6"])
+            try await site.expectRefusal("from after the cut", ["--before", site.gtid(afterBackup: 0)])
             try await site.expectRefusal("from after the cut", ["--until", "2020-01-01"])
-            try await site.expectRefusal("nothing to apply", ["--before", "\(source):7"])
+            try await site.expectRefusal("nothing to apply", ["--before", site.gtid(afterBackup: 1)])
             try await site.expectRefusal("no transaction at or after that time", ["--until", "2099-01-01"])
-            try await site.expectRefusal("--skip already", cut + ["--skip", "\(source):5"])
+            try await site.expectRefusal("--skip already", cut + ["--skip", site.gtid(afterBackup: -1)])
             try await site.expectRefusal("not before the cut", cut + ["--skip", accident.drop])
             try await site.expectRefusal("a later cut at each run", ["--until", "-1s"], code: 64)
             try await site.expectRefusal("refuses", cut + ["--replica-user", "nobody"], code: 77)
@@ -92,7 +91,7 @@ extension IntegrationTests {
                 try await site.onSpare(undo)
             }
 
-            try await site.spare.replicate(fromPort: site.primary.port, channel: "old", starts: false)
+            try await site.spare.replicate(fromPort: site.primary.port, as: .init(name: "nobody"), channel: "old", starts: false)
             try await site.expectRefusal("a stopped replication", cut)
             try await site.onSpare("START REPLICA IO_THREAD")
             try await site.expectRefusal("it replicates from", cut)
@@ -122,7 +121,7 @@ extension IntegrationTests {
             try await site.restoreDump()
             try await site.onSpare("DELETE FROM shop.stock WHERE id = 2")
             let result = try await site.pitr(["--to-end", "--no-sync", "--run"])
-            #expect(result.status == .code(1) && result.errors.contains("cannot apply \(accident.drop.prefix(36)):7: "), "\(result.errors)")
+            #expect(result.status == .code(1) && result.errors.contains("cannot apply \(site.gtid(afterBackup: 1)): "), "\(result.errors)")
             #expect(try await site.spare.value("SELECT @@sync_binlog") == "7")
             try await site.onSpare("SET GLOBAL super_read_only = OFF; INSERT INTO shop.stock VALUES (2, 0)")
             try await site.recover(["--to-end"], to: accident.end)
@@ -226,7 +225,7 @@ extension IntegrationTests {
             await site.primary.kill()
             try await replica.execute("STOP REPLICA; RESET REPLICA ALL")
             try await site.cluster.control(
-                "upstream", "set", "mysql://repl@127.0.0.1:\(replica.port)", "--password-file",
+                "upstream", "set", "mysql://repl@127.0.0.1:\(replica.port)", "--yes", "--password-file",
                 site.cluster.nodes[0].folder.file("password"))
             try await site.work(on: replica)
             let moment = try await RecoverySite.moment(of: replica)
@@ -259,6 +258,12 @@ extension IntegrationTests {
             #expect(try await third.exit(within: .seconds(300)) == .code(69), "\(site.errors)")
             try await site.spare.start()
             try await site.recover(options, to: moment)
+
+            // One of three nodes is enough.
+            await site.cluster.running.first?.kill()
+            try await eventually("the last node to have no leader") { await site.cluster.leader() == nil }
+            try await site.restoreCopy()
+            try await site.recover(options, to: moment)
         }
 
         @Test(
@@ -282,8 +287,7 @@ extension IntegrationTests {
             try await site.expectRefusal("does not end a dump at the cut", cut)
 
             let reader = try await MySQLServer.start("reader")
-            try await site.spare.create()
-            try await reader.execute("SET GLOBAL gtid_purged = '\(site.backup.gtids)'")
+            try await reader.execute("SET GLOBAL gtid_purged = '\(site.backup)'")
             try await reader.replicate(fromPort: site.spare.port)
             try await eventually("a replica of the spare server") { try await !site.spare.query("SHOW REPLICAS").isEmpty }
             try await site.expectRefusal("replicas read from it", ["--to-end"])

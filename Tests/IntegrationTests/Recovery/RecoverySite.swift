@@ -14,9 +14,8 @@ final class RecoverySite: Sendable {
     let spare: MySQLServer
     let cluster: NodeCluster
     /// The transactions of the backup.
-    let backup: Moment
+    let backup: String
     let folder: TemporaryFolder
-    private let primaryUUID: String
 
     init(nodes: Int = 1) async throws {
         folder = try TemporaryFolder("recovery")
@@ -32,14 +31,14 @@ final class RecoverySite: Sendable {
             INSERT INTO shop.stock VALUES (1, 0), (2, 0);
             INSERT INTO shop.orders (item) VALUES ('lamp'), ('desk');
             """)
-        primaryUUID = try await primary.value("SELECT @@server_uuid")
-        backup = try await Self.moment(of: primary)
         // The tests' servers have no script for mysqldump. It is started as mysqlbinlog is.
         let wrapper = try await RealServers.program("mysqlbinlog")
         let script = try String(contentsOfFile: wrapper, encoding: .utf8).replacing("mysqlbinlog", with: "mysqldump")
         try await Command.succeed(
             "/bin/sh", ["-c", script, wrapper] + primary.clientOptions + ["--single-transaction", "--databases", "shop"],
             environment: ["MYSQL_PWD": nil], output: folder.file("dump.sql"))
+        // The mysqldump of MySQL 8.0 commits a FLUSH TABLES.
+        backup = try await primary.executedGTIDSet()
         try await primary.stop()
         try await Command.succeed("/bin/cp", ["-r", "--sparse=always", primary.folder.file("data"), folder.file("data")])
         try await primary.start()
@@ -52,6 +51,11 @@ final class RecoverySite: Sendable {
 
     static func moment(of server: MySQLServer) async throws -> Moment {
         Moment(gtids: try await server.executedGTIDSet(), tables: try await server.tableChecksums("shop"))
+    }
+
+    /// The GTID at this distance from the backup's last one.
+    func gtid(afterBackup distance: Int) -> String {
+        "\(backup.prefix { $0 != ":" }):\((backup.split(separator: "-").last.flatMap { Int($0) } ?? 0) + distance)"
     }
 
     /// Commits transactions that depend on each other.
