@@ -38,6 +38,7 @@ reserve_ports() {
     member_mysql=($((base + 6)) $((base + 7)) $((base + 8)))
     member_admin=($((base + 9)) $((base + 10)) $((base + 11)))
     member_peer=($((base + 12)) $((base + 13)) $((base + 14)))
+    recovered_port=$((base + 18)) spare_port=$((base + 19))
 }
 
 # Processes. Each is a child that nobody has waited for yet, so its id cannot belong to another process.
