@@ -115,13 +115,22 @@ let package = Package(
         .target(
             name: "NodeServing",
             dependencies: [
-                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
+                "Archive", "Common", "Log", "MySQLClient", "NodeArchive", "NodeBase", "NodeConsensus", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOTLS", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: settings
+        ),
+        .target(
+            name: "NodeArchive",
+            dependencies: [
+                "Archive", "Common", "Log", "NodeBase", "NodeConsensus", "ObjectStore",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
             ],
             swiftSettings: settings
         ),
@@ -158,6 +167,7 @@ let package = Package(
             dependencies: [
                 "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeAdmin", "NodeBase", "NodeConsensus", "NodeFailover",
                 "NodePeers", "NodeServing", "NodeUpstream", "Raft", "ToolArguments", "CMalloc", argumentParser,
+                "Archive", "NodeArchive", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -173,6 +183,7 @@ let package = Package(
             name: "kingbus-ctl",
             dependencies: [
                 "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "Archive", "ObjectStore",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
@@ -213,7 +224,8 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover", "NodeAdmin",
+                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover", "NodeAdmin", "NodeArchive",
+                "Archive", "ObjectStore",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdTesting", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -230,18 +242,29 @@ let package = Package(
             name: "IntegrationTests",
             dependencies: ["BinlogInput", "Common", "CZlib", "TestSupport", .product(name: "Yams", package: "Yams")],
             exclude: ["Clients/Python", "Inspection/SQL"], swiftSettings: settings),
+        .testTarget(name: "ArchiveTests", dependencies: ["Archive", "Common", "Log", "ObjectStore", "TestSupport"], swiftSettings: settings),
         .testTarget(name: "LogTests", dependencies: ["Common", "Log", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "SimulationTests",
             dependencies: [
                 "kingbus-node", "Common", "Log", "Raft", "TestSupport",
                 "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeFailover",
+                "Archive", "NodeArchive", "ObjectStore",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
             ],
             swiftSettings: settings
         ),
+        .testTarget(
+            name: "ObjectStoreTests",
+            dependencies: [
+                "ObjectStore", "TestSupport",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: settings),
         .testTarget(name: "MySQLClientTests", dependencies: ["Common", "MySQLClient", "TestSupport"], swiftSettings: settings),
         .target(name: "TestSupport", dependencies: ["Common", "Log", "ObjectStore"], path: "Tests/TestSupport", swiftSettings: settings),
         .testTarget(
