@@ -42,7 +42,7 @@ final class LogFixture {
             snapshot.state = factory.state
             snapshot.visibleIndex = factory.state.visibleIndex
             snapshot.note(entry.header)
-            if entry.header.kind == .segment { snapshot.purged.formUnion(factory.state.lost) }
+            snapshot.notePurged(after: entry.header, in: log.catalog)
         }
     }
 
@@ -117,6 +117,11 @@ final class LogFixture {
     }
 
     func roll() throws { try write(try factory.segment(factory.state, term: 1, commitIndex: factory.state.index)) }
+
+    func purgeAllButLastSegment() {
+        log.catalog.purge(below: state.segment.firstIndex)
+        committed.update { $0.purged = log.catalog.purgedSet($0.state) }
+    }
 
     /// Accepts that the log will never hold some transactions.
     func skip(_ gtids: GTIDSet) throws {
