@@ -195,7 +195,8 @@ struct Inspection: ~Copyable {
         let part = nextPart
         nextPart = Part()
         let place = definitions?.place(of: file.path) ?? .end
-        writer.enter(InspectedFile(path: file.path, input: file.argument, place: place), isInside: writer.isOpen)
+        writer.enter(
+            InspectedFile(path: file.path, name: file.archived?.fileName, input: file.argument, place: place), isInside: writer.isOpen)
         if options.filter.wantsOthers || options.verify { writer.addComment("# \(file.path == "-" ? "stdin" : file.path)\n") }
         do throws(ToolError) {
             guard try read(&walk, file, part) else { return false }
@@ -254,7 +255,8 @@ struct Inspection: ~Copyable {
         let file = writer.file
         writer.enter(
             InspectedFile(
-                path: file.path, input: file.input, place: file.place, description: walk.description, checksum: walk.reader.checksum),
+                path: file.path, name: file.name, input: file.input, place: file.place, description: walk.description,
+                checksum: walk.reader.checksum),
             isInside: walk.isInTransaction && walk.isWanted)
         // GTIDs of the other kind of server match nothing. That is reported once.
         let version = ServerVersion(parsing: walk.description?.serverVersion ?? "")

@@ -13,6 +13,12 @@ package struct ArchivedPart {
     package let followsGap: Bool
     /// Opens the same bytes again. An open file holds some megabytes of memory.
     package let reopen: @Sendable () throws(LogError) -> any File
+
+    /// The name of the segment's file on a node. It stays the same when a closed segment replaces the pieces.
+    package var fileName: String {
+        let digits = String(segment.firstIndex)
+        return "\(String(repeating: "0", count: 20 - digits.count))\(digits).binlog"
+    }
 }
 
 /// Opens the segments of an archive in order. Each continues the chain of the one before it, so a missing object is an error.

@@ -119,6 +119,8 @@ final class WorkUnit: @unchecked Sendable {
 final class InspectedFile: Sendable {
     /// The path on the command line; `-` for stdin. The URL of a server has no user here.
     let path: String
+    /// Its name without the folder, for JSON.
+    let name: String
     /// The argument with which another command can read the file. It has no password.
     let input: String
     /// The place of the file in the log.
@@ -128,10 +130,11 @@ final class InspectedFile: Sendable {
     let checksum: ChecksumAlgorithm
 
     init(
-        path: String, input: String? = nil, place: FilePlace = .end, description: FormatDescriptionEvent? = nil,
+        path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, description: FormatDescriptionEvent? = nil,
         checksum: ChecksumAlgorithm = .none
     ) {
         self.path = path
+        self.name = name ?? String(path.split(separator: "/").last ?? "-")
         self.input = input ?? path
         self.place = place
         self.description = description

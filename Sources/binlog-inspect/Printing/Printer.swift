@@ -153,7 +153,7 @@ struct Printer: ~Copyable {
         guard next !== file else { return }
         file = next
         var name = ByteSink(capacity: 64)
-        name.append(jsonString: String(next.path.split(separator: "/").last ?? "-"))
+        name.append(jsonString: next.name)
         fileNameInJSON = name.bytes.array
         tables.removeAll()
         decoder = next.description.map { RowDecoder(format: $0) }

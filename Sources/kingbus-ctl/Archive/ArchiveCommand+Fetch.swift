@@ -81,7 +81,7 @@ extension ArchiveCommand {
                 var series = ArchiveSeries(of: input, readsToEnd: false)
                 try prepareFolder()
                 while let part = try series.next(), !part.followsGap {
-                    let file = try fetch(part.segment)
+                    let file = try fetch(part.segment, to: "\(folder)/\(part.fileName)")
                     files.append(file)
                     guard connection.output == .table else { continue }
                     Terminal.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", already there")\n".utf8))
@@ -103,9 +103,7 @@ extension ArchiveCommand {
             }
         }
 
-        private func fetch(_ segment: Segment) throws(ToolError) -> FetchedFile {
-            let digits = String(segment.firstIndex)
-            let path = "\(folder)/\(String(repeating: "0", count: 20 - digits.count))\(digits).binlog"
+        private func fetch(_ segment: Segment, to path: String) throws(ToolError) -> FetchedFile {
             if FileState(path) != nil {
                 guard StoredLog.startState(ofSegment: path)?.chain == segment.startState.chain,
                     let byteCount = try? RealFileSystem().open(path, .read).size(), byteCount <= segment.byteCount

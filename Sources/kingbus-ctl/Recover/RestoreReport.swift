@@ -59,7 +59,7 @@ struct RestoreReport {
         }
         steps.append("Start the node: kingbus-node --name \(name) --data-dir \(directory), with your other options.")
         if case let commands = secretCommands, !commands.isEmpty {
-            steps.append("Only if the secret is new, set these again: \(commands.joined(separator: "; ")).")
+            steps.append((["Only if the secret is new, set these again:"] + commands).joined(separator: "\n"))
         }
         if hasKeys, settings.archive?.sealedKeys.isEmpty == true {
             steps.append("The archive ends before the cluster got its key: kingbus-ctl archive set --key-file FILE.")
@@ -97,8 +97,14 @@ struct RestoreReport {
     }
 
     var doneText: String {
-        Wording.paragraph("\(name) is the only member of a new cluster in \(directory). Next:") + "\n"
-            + nextSteps.enumerated().map { Wording.paragraph("\($0.offset + 1). \($0.element)", others: "   ") }.joined()
+        var text = Wording.paragraph("\(name) is the only member of a new cluster in \(directory). Next:") + "\n"
+        for (number, step) in nextSteps.enumerated() {
+            let lines = step.split(separator: "\n")
+            text += Wording.paragraph("\(number + 1). \(lines[0])", others: "   ")
+            // Commands stay on one line, so that they can be copied.
+            for command in lines.dropFirst() { text += "     \(String(command).onOneLine)\n" }
+        }
+        return text
     }
 
     /// The report as `--output json` prints it.

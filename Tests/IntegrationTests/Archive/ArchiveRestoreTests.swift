@@ -73,7 +73,7 @@ extension IntegrationTests {
                 return true
             }
             try await control(
-                ["upstream", "set", "mysql://\(account.name)@127.0.0.1:\(primary.port)", "--password-file", password], on: node)
+                ["upstream", "set", "mysql://\(account.name)@127.0.0.1:\(primary.port)", "--password-file", password, "--yes"], on: node)
             try await control(["archive", "set"] + place.options, on: node)
             try await control(["wait", "--gtid", "\(executed)", "--timeout", "110s"], on: node)
             let list = ["archive", "list", place.url] + place.options

@@ -37,7 +37,7 @@ struct WrittenArchive {
             }
             try end(log)
         }
-        try directory.write(commit: .max)
+        try directory.write(commit: directory.lastIndex)
         self.place = try place ?? ArchivePlace()
         let keys = try self.place.keyFile.map { try ArchiveKeys(keyFile: [UInt8](Data(contentsOf: URL(filePath: $0)))) }
         store = ArchiveStore(store: try StoreURL(parsing: self.place.url).open(StoreOptions()), keys: keys ?? .none)
