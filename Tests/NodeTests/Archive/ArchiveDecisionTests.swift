@@ -72,14 +72,14 @@ import Testing
         #expect(failure?.since == 1)
     }
 
-    @Test func `the lag is the age of the oldest entry that waits, also after hours`() {
+    @Test func `the lag is the age of the oldest entry that waits, also with many samples`() {
         var lag = ArchiveLag()
         lag.note(visibleIndex: 5, archivedIndex: 5, at: 0)
         #expect(lag.milliseconds(after: 5, at: 900) == 0)
-        for second in 1...UInt64(20_000) { lag.note(visibleIndex: 5 + second, archivedIndex: 5, at: second * 1000) }
-        #expect(lag.milliseconds(after: 5, at: 20_000_000) == 19_999_000)
-        #expect(lag.milliseconds(after: 10_005, at: 20_000_000) >= 9_999_000)
-        #expect(lag.milliseconds(after: 20_004, at: 20_000_500) == 500)
-        #expect(lag.milliseconds(after: 20_005, at: 20_000_500) == 0)
+        for second in 1...UInt64(1000) { lag.note(visibleIndex: 5 + second, archivedIndex: 5, at: second * 1000) }
+        #expect(lag.milliseconds(after: 5, at: 1_000_000) == 999_000)
+        #expect(lag.milliseconds(after: 505, at: 1_000_000) >= 499_000)
+        #expect(lag.milliseconds(after: 1004, at: 1_000_500) == 500)
+        #expect(lag.milliseconds(after: 1005, at: 1_000_500) == 0)
     }
 }

@@ -70,7 +70,7 @@ final class ArchiveCluster {
 
     static func openLog(_ name: String, _ disk: SimulatedFileSystem, incarnation: UInt64 = 1) throws -> Log {
         var options = LogOptions(name: name, newIncarnation: incarnation)
-        options.sliceBytes = 64 << 10
+        options.sliceBytes = 128 << 10
         return try Log.open(directory: "/data", fileSystem: disk, options: options)
     }
 

@@ -110,18 +110,21 @@ extension ArchiveSimulation {
         let parts = (end.lastSegment.map { [($0.segment, $0.file as any File)] } ?? []) + end.tails.map { ($0.segment, $0.file) }
         guard let first = parts.first?.0, var settings = source.record.archive else { return nil }
         let oldest = try end.catalog.firstSegment()?.segment ?? first
-        let earlier = try end.catalog.list(0..<first.firstIndex)
-        settings.timelines = timeline.lineage.map { .init(id: $0.id.description, firstIndex: $0.firstIndex) }
-        (settings.floor, settings.purged) = (min(oldest.firstIndex, first.firstIndex), oldest.startState.executed)
-        (settings.archivedBelow, settings.isTimelineStored, settings.pause) = (first.firstIndex, true, .newCluster)
-        (settings.segmentCount, settings.byteCount) = (
-            UInt64(Set(earlier.map(\.name.firstIndex)).count), earlier.reduce(0) { $0 + $1.byteCount }
-        )
+        let listed = try end.catalog.list()
         let node = ArchiveCluster.Node("n1", SimulatedFileSystem())
         let restored = try Log.restore(
             parts.map { .init(firstIndex: $0.0.firstIndex, file: $0.1) }, in: "/data", fileSystem: node.disk,
             options: LogOptions(name: node.name, newIncarnation: UInt64(200 + clusters.count))
         ) { state in
+            // The last closed segment is archived again, unless the lost cluster had recorded it.
+            let recordedBelow = min(max(state.purgeFloor, timeline.firstIndex), parts[parts.count - 1].0.firstIndex)
+            let next = parts.first { $0.0.firstIndex >= recordedBelow }?.0.firstIndex ?? first.firstIndex
+            let earlier = listed.filter { $0.name.firstIndex < next }
+            settings.timelines = timeline.lineage.map { .init(id: $0.id.description, firstIndex: min($0.firstIndex, next)) }
+            (settings.floor, settings.purged) = (min(oldest.firstIndex, next), oldest.startState.executed)
+            (settings.archivedBelow, settings.isTimelineStored, settings.pause) = (next, true, .newCluster)
+            settings.segmentCount = UInt64(Set(earlier.map(\.name.firstIndex)).count)
+            settings.byteCount = earlier.reduce(0) { $0 + $1.byteCount }
             var all = state.settings
             (all.archive, all.featureLevel) = (settings, .supported)
             return all
