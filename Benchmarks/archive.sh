@@ -4,8 +4,8 @@
 # shellcheck shell=bash
 
 archive_variants=(no_archive working hanging)
-archive_turns=9
-archive_commits=1500        # of one client, in each turn
+archive_turns=6
+archive_commits=1000        # of one client, in each turn
 archive_transactions=31500  # of 9 KB: four closed segments, and the beginning of the fifth
 archive_segment_size=64MiB
 archive_dumps=8             # at once, for their memory
@@ -183,7 +183,7 @@ measure_archived_dumps() {
     before=$(awk '/^VmRSS/ { print $2 / 1024 }' "/proc/$node_pid/status")
     node_memory >/dev/null
     for ((turn = 0; turn < archive_dumps; turn++)); do
-        "$folder/null-reader" "$node_port" bench plain >/dev/null &
+        "$folder/null-reader" "$node_port" bench plain $((200 + turn)) >/dev/null &
         readers+=($!)
     done
     for turn in "${readers[@]}"; do wait "$turn" || fail "a dump from the archive has failed"; done
@@ -225,7 +225,7 @@ measure_archive() {
     local side='' measured='' roles=() leader='' followers=() term='' program
     for program in curl zstd; do command -v $program >/dev/null || fail "the part archive needs $program" 69; done
     prepare_programs kingbus-ctl relay measured
-    record_setting "archive: store" "SeaweedFS $("$(scripts/s3-server prepare)" version | awk '/^version/ { print $3 }')"
+    record_setting "archive: store" "SeaweedFS $("$(scripts/s3-server prepare)" version 2>/dev/null | awk '/^version/ { print $3 }')"
     start_store
     measure_archived_commits
     measure_archived_backlog
