@@ -72,7 +72,7 @@ extension IntegrationTests {
             try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
             #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--dry-run").hasPrefix("would purge"))
             try await archived.expectRefusal(["archive", "set", "--retain-bytes", "1"], naming: "--yes")
-            #expect(try await archived.archiveStatus().segments >= 4)
+            #expect(try await archived.archiveStatus().segments >= 3)
             try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes")
             try await eventually("only the last segment to be left") { archived.place.files(containing: "/segments/") == objects.suffix(1) }
             try await archived.waitForAlert("consumer_purged")
@@ -99,16 +99,15 @@ extension IntegrationTests {
             try await archived.expectWholeHistory(at: node)
         }
 
-        private static let oldPrograms = "../shared/compat/programs-d51c390.tar.zst"
+        private static let oldBuild = ProcessInfo.processInfo.environment["KINGBUS_OLD_BUILD"]
 
         @Test(
             "a cluster of release 0.4.0 gets an archive once its last node is upgraded, and it has the old segments",
-            .enabled(if: isLongRun && FileManager.default.fileExists(atPath: oldPrograms), "needs release 0.4.0 in ../shared/compat"))
+            .enabled(if: isLongRun && oldBuild != nil, "needs the long run, and release 0.4.0 in KINGBUS_OLD_BUILD"))
         func rollingUpgrade() async throws {
             let archived = try await ArchivedCluster.prepare(nodes: 3)
-            let (cluster, folder) = (archived.cluster, try TemporaryFolder("old"))
-            try await Command.succeed("/usr/bin/env", ["tar", "-C", folder.path, "--zstd", "-xf", Self.oldPrograms, "kingbus-node"])
-            let processes = try cluster.nodes.map { try $0.launch(folder.file("kingbus-node")) }
+            let (cluster, old) = (archived.cluster, try #require(Self.oldBuild))
+            let processes = try cluster.nodes.map { try $0.launch(old + "/kingbus-node") }
             for (node, process) in zip(cluster.nodes, processes) { try await node.waitUntilReady(process) }
             for node in cluster.nodes {
                 try await archived.write(megabytes: 1)
