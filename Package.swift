@@ -182,8 +182,8 @@ let package = Package(
         .executableTarget(
             name: "kingbus-ctl",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
-                "Archive", "ObjectStore",
+                "Archive", "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ObjectStore", "ToolArguments",
+                argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
@@ -201,9 +201,11 @@ let package = Package(
         ),
         .target(name: "ToolArguments", dependencies: ["Common", argumentParser], swiftSettings: settings),
         .target(
-            name: "BinlogInput", dependencies: ["Common", "Log", "MySQLClient", "ToolArguments", argumentParser], swiftSettings: settings),
+            name: "BinlogInput", dependencies: ["Archive", "Common", "Log", "MySQLClient", "ObjectStore", "ToolArguments", argumentParser],
+            swiftSettings: settings),
         .target(
-            name: "FilterArguments", dependencies: ["BinlogInput", "Common", argumentParser], swiftSettings: settings),
+            name: "FilterArguments", dependencies: ["Archive", "BinlogInput", "Common", "ObjectStore", "ToolArguments", argumentParser],
+            swiftSettings: settings),
         .executableTarget(
             name: "binlog-inspect",
             dependencies: ["BinlogInput", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser],
@@ -211,7 +213,7 @@ let package = Package(
         .executableTarget(
             name: "flashback",
             dependencies: [
-                "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
+                "Archive", "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
@@ -240,9 +242,12 @@ let package = Package(
         ),
         .testTarget(
             name: "IntegrationTests",
-            dependencies: ["BinlogInput", "Common", "CZlib", "TestSupport", .product(name: "Yams", package: "Yams")],
+            dependencies: [
+                "Archive", "BinlogInput", "Common", "CZlib", "Log", "ObjectStore", "TestSupport", .product(name: "Yams", package: "Yams"),
+            ],
             exclude: ["Clients/Python", "Inspection/SQL"], swiftSettings: settings),
-        .testTarget(name: "ArchiveTests", dependencies: ["Archive", "Common", "Log", "ObjectStore", "TestSupport"], swiftSettings: settings),
+        .testTarget(
+            name: "ArchiveTests", dependencies: ["Archive", "Common", "Log", "ObjectStore", "TestSupport"], swiftSettings: settings),
         .testTarget(name: "LogTests", dependencies: ["Common", "Log", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "SimulationTests",
