@@ -70,6 +70,9 @@ extension IntegrationTests {
             let leader = try await servers.cluster.waitForLeader()
             for node in [try #require(servers.cluster.others(than: leader.name).first), leader] {
                 let path = try node.segmentFiles[2]
+                // Otherwise the node could meet the damage before the reader does.
+                let index = path.replacing("/segments/", with: "/index/").replacing(".binlog", with: ".index")
+                try await eventually("\(node.name) to index \(path)") { FileManager.default.fileExists(atPath: index) }
                 let intact = try TrafficEvent.all(in: path).count
                 try flipBit(of: path)
 
