@@ -58,10 +58,10 @@ import Testing
         variables["AWS_SECRET_ACCESS_KEY"] = nil
         expectError(.noCredentials, "AWS_SECRET_ACCESS_KEY is not") { try source() }
         variables["AWS_ACCESS_KEY_ID"] = nil
-        #expect(try source() == .fixed(key("file")))
-        variables["HOME"] = nil
         #expect(try source() == .webIdentity(endpoint(mock), tokenFile: "/token", role: "arn", session: "kingbus"))
         variables["AWS_WEB_IDENTITY_TOKEN_FILE"] = nil
+        #expect(try source() == .fixed(key("file")))
+        variables["HOME"] = nil
         #expect(try source() == .container(endpoint(mock + "/v1"), authorization: nil))
         variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://agent.invalid/v1"
         expectError(.invalidSetting, "needs https") { try source() }

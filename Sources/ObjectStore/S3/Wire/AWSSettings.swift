@@ -57,14 +57,14 @@ struct AWSSettings: Sendable {
             }
             return .fixed(try StoreCredentials(accessKeyID: id, secretAccessKey: secret, sessionToken: variable("AWS_SESSION_TOKEN")))
         }
-        if let credentials = try profileCredentials() { return .fixed(credentials) }
-        if let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE") {
+        if location.profile == nil, let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE") {
             guard let role = variable("AWS_ROLE_ARN") else {
                 throw StoreError(.noCredentials, "AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not")
             }
             let endpoint = try endpoint(of: "sts", given: givenEndpoint(of: "AWS_ENDPOINT_URL_STS"))
             return .webIdentity(endpoint, tokenFile: file, role: role, session: variable("AWS_ROLE_SESSION_NAME") ?? "kingbus")
         }
+        if let credentials = try profileCredentials() { return .fixed(credentials) }
         if let container = try containerSource() { return container }
         throw StoreError(
             .noCredentials,
