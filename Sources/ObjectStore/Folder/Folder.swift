@@ -25,8 +25,9 @@ struct Folder: Sendable {
         var bytes = [UInt8](repeating: 0, count: offsets.count)
         var done = 0
         while done < offsets.count {
-            let count = bytes[done...].withUnsafeMutableBytes {
-                pread(descriptor, $0.baseAddress, $0.count, Int(offsets.lowerBound) + done)
+            // Writing into a slice of the array would copy it twice.
+            let count = bytes.withUnsafeMutableBytes {
+                pread(descriptor, $0.baseAddress?.advanced(by: done), $0.count - done, Int(offsets.lowerBound) + done)
             }
             guard count != 0 else { throw StoreError(.changed, "\(path) became shorter while it was read") }
             if count > 0 { done += count } else if errno != EINTR { throw failure("read", path) }
@@ -207,8 +208,10 @@ final class UnfinishedObject: Sendable {
 
     func remove() {
         state.withLock { state in
+            defer { state = .ended }
+            // There is no file yet. In a folder that hangs, each refused upload would leave one more thread here.
+            if case .new = state { return }
             if case .open(let descriptor) = state { close(descriptor) }
-            state = .ended
             unlink(temporaryPath)
         }
     }

@@ -121,6 +121,7 @@ final class FolderStore: ObjectStore {
             guard let file else { throw .cancelled }
             try store.begin(.put) { [part] () throws(StoreError) in try file.append(part, isLast: isLast) }.wait()
             part = []
+            if !isLast { part.reserveCapacity(Self.partBytes) }
         }
     }
 }
