@@ -32,14 +32,23 @@ package struct ObjectWriter {
     package func writeSegment(_ segment: Segment, contents: ClosedSegment, index known: TimeIndex? = nil) throws(ArchiveError)
         -> SegmentName
     {
-        let times =
-            if let known, known.belongs(toSegmentBefore: contents.end) { known.times } else { try index(segment, contents) { _ in }.times }
+        let built: TimeIndex? = known?.belongs(toSegmentBefore: contents.end) == true ? nil : try index(segment, contents) { _ in }
+        let times = (built ?? known)?.times
         let second: UInt64 = 1_000_000
         let name = SegmentName(
             timeline: timeline, firstIndex: contents.firstIndex,
             seconds: times.map { $0.lowerBound / second...$0.upperBound / second + ($0.upperBound.isMultiple(of: second) ? 0 : 1) },
             chain: ShortChain(contents.end.chain), isEncrypted: !archive.keys.isEmpty)
         try upload(name.key, contentBytes: contents.byteCount, isSmall: false) { addFrame throws(ArchiveError) in
+            if let built {
+                // The same chain means the same index, and checking alone takes less time than building it again.
+                var verifier = SegmentVerifier()
+                try readFrames(of: segment, 0..<contents.byteCount, &verifier, addFrame)
+                guard let state = verifier.state, contents.ends(with: state) else {
+                    throw damage(of: segment, "the file changed while it was read")
+                }
+                return SegmentTrailer(contents: contents, index: built)
+            }
             let index = try index(segment, contents, addFrame)
             guard index.times == times else { throw damage(of: segment, "the file's commit times are not those of its index") }
             return SegmentTrailer(contents: contents, index: index)
