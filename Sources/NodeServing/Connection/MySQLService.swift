@@ -129,13 +129,27 @@ package final class MySQLService: Sendable {
     /// The number of dumps that read the archive now.
     package var archiveDumpCount: Int { budget.archivePlaces.count }
 
-    /// A search in the log and the archive.
+    /// Searches the log as it is now, and the archive. This happens on the threads for searches, so a store that hangs delays no other work.
     ///
-    /// - Parameters:
-    ///   - snapshot: nil for the log as it is now.
-    ///   - isOver: whether the search is to be interrupted.
-    package func cutSearch(in snapshot: CommittedLog.Snapshot? = nil, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
-        let snapshot = snapshot ?? committed.snapshot
+    /// - Parameter isOver: whether the search is to be interrupted.
+    /// - Throws: what `body` throws. An error from the archive is an `ArchiveError`.
+    package func search<Value: Sendable>(
+        isOver: @escaping @Sendable () -> Bool, _ body: @escaping @Sendable (CutSearch) throws -> Value
+    ) async throws -> Value {
+        try await withCheckedThrowingContinuation { continuation in
+            workers.search { [self] in continuation.resume(with: Result { try search(in: committed.snapshot, isOver: isOver, body) }) }
+        }
+    }
+
+    /// As ``search(isOver:_:)``, in a given snapshot and on this thread. Blocks.
+    func search<Value>(
+        in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool, _ body: (CutSearch) throws -> Value
+    ) throws -> Value {
+        let search = cutSearch(in: snapshot, isOver: isOver)
+        do { return try body(search) } catch { throw search.cause(of: error) }
+    }
+
+    private func cutSearch(in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
         guard let archive, let settings = snapshot.state.settings.archive else {
             return CutSearch(catalog, snapshot, timeIndexes, isOver: isOver)
         }

@@ -18,7 +18,8 @@ extension ReplicaConnection {
         let (service, channel) = (service, context.channel)
         wait(for: request, on: service.workers.search, context) {
             let snapshot = service.committed.snapshot
-            return (try request.withCuts(of: service.cutSearch(in: snapshot) { !channel.isActive }, in: snapshot), snapshot)
+            let bounded = try service.search(in: snapshot, isOver: { !channel.isActive }, { try request.withCuts(of: $0, in: snapshot) })
+            return (bounded, snapshot)
         } then: { [self] bounded, snapshot in
             findStart(of: bounded, in: snapshot, context)
         }
@@ -77,7 +78,7 @@ extension ReplicaConnection {
 
     private func refuse(_ request: ReplicaRequest, because error: any Error, _ context: ChannelHandlerContext) {
         if let failure = error as? DumpFailure { return refuse(request, failure, context) }
-        if let error = error as? ArchiveError ?? (error as? LogError)?.cause as? ArchiveError {
+        if let error = error as? ArchiveError {
             service.archive?.damage.note(error)
             return refuse(request, DumpFailure(error), context)
         }

@@ -58,10 +58,7 @@ final class ArchiveReader: Sendable {
     /// What the reader of the dump is told about an error from the archive. Damage is also noted for an alert.
     func failure(_ error: any Error) -> any Error {
         guard let error = error as? ArchiveError ?? (error as? LogError).map(ArchiveError.init(reading:)) else { return error }
-        // If the folder is not mounted at this node, all objects are missing. Other nodes may have them.
-        if error.code == .missing, let recorded = try? recorded(), (try? recorded.archive.timeline(recorded.timeline.id)) == nil {
-            return DumpFailure.archiveUnavailable("\(error)")
-        }
+        if error.code == .missing, (try? recorded())?.lacksTimeline == true { return DumpFailure.archiveUnavailable("\(error)") }
         opener.damage.note(error)
         return DumpFailure(error)
     }
@@ -69,6 +66,12 @@ final class ArchiveReader: Sendable {
 
 extension DumpFailure {
     init(_ error: ArchiveError) { self = error.isDamage ? .archiveDamaged("\(error)") : .archiveUnavailable("\(error)") }
+}
+
+extension ArchiveCatalog {
+    /// Whether not even the timeline's description can be read. If the folder is not mounted at this node, all objects are missing, and other
+    /// nodes may have them. Blocks.
+    var lacksTimeline: Bool { (try? archive.timeline(timeline.id)) == nil }
 }
 
 extension ArchivedSegment {

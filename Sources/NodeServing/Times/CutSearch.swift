@@ -115,6 +115,13 @@ package struct CutSearch: Sendable {
         return nil
     }
 
+    /// The ``ArchiveError`` behind an error of this search or of its results; the error itself if it is not from the archive.
+    func cause(of error: any Error) -> any Error {
+        guard let cause = error as? ArchiveError ?? (error as? LogError)?.cause as? ArchiveError else { return error }
+        guard cause.code == .missing, (try? archiveCatalog())?.lacksTimeline == true else { return cause }
+        return ArchiveError(.temporary, cause.object, "this node finds neither this object nor the archive's timeline")
+    }
+
     private func cut(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> Cut? {
         for (number, mark) in segment.index.marks.enumerated() where mark.mayHave(since: time, until: nil) {
             if let cut = try cut(in: segment, mark: number, where: { $0.time >= time }) { return cut }

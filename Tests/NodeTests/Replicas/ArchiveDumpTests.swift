@@ -266,6 +266,7 @@ import Testing
         for path in ["\(folder)/\(Self.timeline)", folder] {
             try FileManager.default.removeItem(atPath: path)
             #expect(try dump(holding(""), from: service).error?.code == .serverShutdown)
+            #expect(try dump(holding("1-13"), from: service, as: "repl+until=19700101T000200Z").error?.code == .serverShutdown)
         }
     }
 

@@ -4,7 +4,6 @@ import Common
 import HTTPTypes
 import Log
 import NIOCore
-import NIOPosix
 import NodeAdmin
 import NodeArchive
 import NodeBase
@@ -24,9 +23,7 @@ extension Node {
             }
         }
         do {
-            return try await NIOThreadPool.singleton.runIfActive { [mysql] in
-                try LocateAnswer(target, after: held, mysql.cutSearch { .now >= deadline })
-            }
+            return try await mysql.search(isOver: { .now >= deadline }, { try LocateAnswer(target, after: held, $0) })
         } catch let error as AdminError {
             throw error
         } catch is CutSearch.Interruption {
