@@ -74,9 +74,6 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
         ArchiveError(.newerFormat, object, "\(what); it needs a newer version of Kingbus")
     }
 
-    /// Whether the same call may succeed later although nobody changes anything.
-    package var isTemporary: Bool { code == .temporary || code == .changed }
-
     /// Whether the store works, and this object cannot be used.
     package var isDamage: Bool { [.missing, .damaged, .noKey, .newerFormat, .ambiguous].contains(code) }
 
