@@ -215,7 +215,8 @@ extension IntegrationTests {
                 try FileManager.default.moveItem(atPath: saved, toPath: object)
             }
             #expect(transactions(try await archived.dumpEverything(from: node)) == transactions(whole))
-            try await archived.waitUntilHealthy()
+            // A damaged object is read again only after five minutes.
+            if harm != .damaged { try await archived.waitUntilHealthy() }
         }
     }
 }

@@ -92,7 +92,15 @@ extension IntegrationTests {
                 for fault in method == "GET" || target == "timeline.json" ? [FaultProxy.Fault.hang] : [.hang, .lostAnswer] {
                     let before = proxy.faultCount
                     proxy.add(fault) { $0.method == method && $0.target.contains(target) }
-                    if target == "timeline.json" { try await archived.setArchive() }
+                    if target == "timeline.json" {
+                        // The command fails, but only after the archive is in the settings.
+                        try await eventually("the archive to be set") {
+                            let place = archived.place
+                            _ = try await archived.tryControl(
+                                "archive", "set", place.url, "--interval", "1s", "--credentials-file", place.credentialsFile ?? "")
+                            return try await archived.archiveStatus().state != "off"
+                        }
+                    }
                     try await eventually("the leader to send \(method) \(target)", pausingUpTo: .seconds(2)) {
                         try await archived.primary.execute("INSERT INTO shop.t (note) VALUES (REPEAT(UUID(), 9000))")
                         return proxy.faultCount > before
