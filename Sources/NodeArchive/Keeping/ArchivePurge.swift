@@ -40,6 +40,8 @@ package struct ArchivePurge: Hashable, Sendable {
     package private(set) var purged: GTIDSet
     /// Whether the goals ask for more segments than one purge looks at.
     package private(set) var isPartial: Bool = false
+    /// What the recorded size still counts for objects that are gone.
+    private var missingBytes: UInt64 = 0
 
     /// Reads the trailers of the oldest segments, until one of them meets no goal.
     ///
@@ -56,6 +58,11 @@ package struct ArchivePurge: Hashable, Sendable {
             let isEnough = count.nonzeroBitCount == 1 && oldest.parts[count - 1].beganAt <= now && oldest.wanted(goals, at: now) < count - 1
             return !isEnough && count < Self.maxParts
         }
+        if oldest.mayLackSegments {
+            // Otherwise, a limit on the size would delete as many bytes too much as are missing.
+            missingBytes = settings.byteCount - min(try catalog.tally().byteCount, settings.byteCount)
+            oldest.shrinkRest(by: missingBytes)
+        }
         let wanted = oldest.wanted(goals, at: now)
         let kept = min(try allowed(oldest.parts, wanted), wanted)
         (floor, purged) = (oldest.parts[kept].firstIndex, oldest.parts[kept].executedBefore)
@@ -70,6 +77,7 @@ package struct ArchivePurge: Hashable, Sendable {
         (archive.floor, archive.purged) = (floor, purged)
         archive.segmentCount -= min(count, archive.segmentCount)
         archive.byteCount -= min(byteCount, archive.byteCount)
+        archive.byteCount -= min(missingBytes, archive.byteCount)
     }
 }
 
@@ -83,6 +91,8 @@ private struct OldestParts {
     private(set) var parts: [LogPart]
     /// The number of listed segments in each part.
     private(set) var segmentCounts: [UInt64] = [0]
+    /// Whether a segment was not known to follow the one that is listed before it.
+    private(set) var mayLackSegments = false
     /// When each part's last object was stored, by its first index. Segments of release 0.1.0 have no time of their own.
     private var storedAt: [UInt64: UInt64] = [:]
     /// The objects of the last segment, and the size of all that the last part has so far.
@@ -112,13 +122,19 @@ private struct OldestParts {
         return beginsPart
     }
 
+    mutating func shrinkRest(by byteCount: UInt64) {
+        let last = parts.count - 1
+        parts[last].byteCount -= min(byteCount, parts[last].byteCount)
+    }
+
     /// The trailer of the segment before it is the cheapest source, unless two clusters have each stored that segment.
-    private func startState(of name: SegmentName, in archive: ArchiveStore) throws(ArchiveError) -> LogState? {
+    private mutating func startState(of name: SegmentName, in archive: ArchiveStore) throws(ArchiveError) -> LogState? {
         do {
             if lastNames.count == 1, case let end = try archive.trailer(of: lastNames[0]).contents.end, end.index + 1 == name.firstIndex {
                 return end
             }
         } catch { if !error.isDamage { throw error } }
+        mayLackSegments = true
         do { return try archive.open(name).segment.startState } catch {
             guard error.isDamage else { throw error }
             return nil

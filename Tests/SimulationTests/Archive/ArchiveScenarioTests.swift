@@ -180,6 +180,10 @@ struct ArchiveScenarioTests {
         try pass(10)
         #expect(try archiver(first).opener.damage.first(in: settings(first))?.index == lost.firstIndex)
         let before = segmentKeys
+        // The recorded size still counts the missing object.
+        let limit = try settings(first).byteCount - 1
+        let none = try operations(first).purge(.bytes(limit), isDryRun: true) { $1 }
+        #expect(none.byteCount == 0)
         #expect(try operations(first).purge(.bytes(0), isDryRun: true) { $1 }.count == before.count - 1)
         try pass(5)
         #expect(segmentKeys == before)
