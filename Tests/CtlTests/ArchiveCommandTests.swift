@@ -59,6 +59,10 @@ import Testing
         status.archive = try Self.archive()
         #expect(try obstacle("1-5") == nil)
         #expect(try obstacle("1-7") == "the archive lacks \(Self.source):6-7")
+        status.archive?.purgedGTIDSet = "\(Self.source):1-3"
+        #expect(try obstacle("1-2") == "the archive begins only after \(Self.source):1-3")
+        #expect(try obstacle("1-3") == nil)
+        #expect(try obstacle("1-4") == nil)
         status.archive?.archivedGTIDSet = nil
         #expect(try obstacle("1") == "\(status.node) does not know what the archive has")
     }

@@ -47,6 +47,9 @@ struct WaitCondition {
         guard let archive else { return "\(node) knows no archive" }
         let reason = archive.reason.map { " (\($0))" } ?? ""
         guard let text = archive.archivedGTIDSet else { return "\(node) does not know what the archive has\(reason)" }
+        // The archived set includes these. A backup with exactly them can be rolled forward, but no older one.
+        let purged = try GTIDSet(parsing: archive.purgedGTIDSet ?? "")
+        if !wanted.isEmpty, wanted != purged, wanted.isSubset(of: purged) { return "the archive begins only after \(purged)" }
         let missing = wanted.subtracting(try GTIDSet(parsing: text))
         return missing.isEmpty ? nil : "the archive lacks \(missing)\(reason)"
     }
