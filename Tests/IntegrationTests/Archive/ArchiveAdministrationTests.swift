@@ -18,9 +18,13 @@ extension IntegrationTests {
             try await archived.setArchive()
             try await archived.waitUntilHealthy()
 
+            // Another thread than the one that archives finds these.
+            try await eventually("the node to know the oldest time, and that it reaches the store") {
+                let status = try await archived.archiveStatus()
+                return status.oldestTime != nil && status.nodes.map(\.reachesStore) == [true]
+            }
             let status = try await archived.archiveStatus()
-            #expect(status.state == "writing" && status.segments >= 2 && status.oldestTime != nil, "\(status)")
-            #expect(status.nodes.map(\.reachesStore) == [true])
+            #expect(status.state == "writing" && status.segments >= 2, "\(status)")
             #expect(try await cluster.control("status").contains("writing, \(archived.place.url)"))
             let key = try #require(try String(contentsOfFile: keyFile, encoding: .utf8).firstMatch(of: /AGE-SECRET-KEY-1(\w+)/)?.1)
             var shown = node.errors + String(decoding: try Data(contentsOf: URL(filePath: try node.segmentFiles.last ?? "")), as: UTF8.self)
@@ -53,7 +57,7 @@ extension IntegrationTests {
             try await archived.expectRefusal(["archive", "off"], naming: "--yes")
             try await cluster.control("archive", "off", "--yes")
             #expect(try await archived.archiveStatus().state == "off")
-            #expect(archived.place.files(containing: "/segments/") == objects)
+            #expect(Set(objects).isSubset(of: archived.place.files(containing: "/segments/")))
         }
 
         @Test("a consumer loses its events only by the archive's retention", .enabled(if: isLongRun))

@@ -6,7 +6,7 @@ import Testing
 @testable import kingbus_node
 
 @Suite struct SlowRequestsTests {
-    private let requests = SlowRequests<Int, String>(answerTime: .milliseconds(20))
+    private let requests = SlowRequests<Int, String>(answerTime: .milliseconds(20), resultLifetime: .seconds(3600))
     private let store = DispatchSemaphore(value: 0)
 
     /// The answer, or the code of the error.

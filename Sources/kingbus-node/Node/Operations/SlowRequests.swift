@@ -12,8 +12,6 @@ import Synchronization
 final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendable {
     /// The most threads.
     static var maxRunning: Int { 8 }
-    /// A result waits this long for its client. A later request is a new one.
-    private static var resultLifetime: Duration { .seconds(5) }
 
     private enum Progress {
         case running
@@ -22,9 +20,14 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
 
     private let requests = Mutex<[Request: Progress]>([:])
     private let answerTime: Duration
+    private let resultLifetime: Duration
 
-    /// - Parameter answerTime: the longest time until a request is answered. A follower waits six seconds for the leader.
-    init(answerTime: Duration = .seconds(2)) { self.answerTime = answerTime }
+    /// - Parameters:
+    ///   - answerTime: the longest time until a request is answered. A follower waits six seconds for the leader.
+    ///   - resultLifetime: how long a result waits for its client. A later request is a new one.
+    init(answerTime: Duration = .seconds(2), resultLifetime: Duration = .seconds(5)) {
+        (self.answerTime, self.resultLifetime) = (answerTime, resultLifetime)
+    }
 
     /// - Parameter work: may block. It is not called if the same request is being carried out already.
     /// - Throws: what `work` throws; 409 if it has not ended yet; 429 if too many requests are being carried out.
@@ -48,7 +51,7 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
     /// Returns whether the request is a new one.
     private func begin(_ request: Request) throws(AdminError) -> Bool {
         try requests.withLock { requests throws(AdminError) in
-            requests = requests.filter { if case .done(_, let end) = $0.value { .now - end < Self.resultLifetime } else { true } }
+            requests = requests.filter { if case .done(_, let end) = $0.value { .now - end < resultLifetime } else { true } }
             guard requests[request] == nil else { return false }
             guard requests.count < Self.maxRunning else {
                 throw AdminError(
