@@ -27,6 +27,6 @@ package struct SecretReport: Codable, Hashable, Sendable {
     package var isOutdated: Bool { lacksClusterSecret || needsOther }
 
     mutating func note(unreadable name: String) {
-        if unreadable.count < Self.maxNames { unreadable.append(name) }
+        if unreadable.count < Self.maxNames, !unreadable.contains(name) { unreadable.append(name) }
     }
 }
