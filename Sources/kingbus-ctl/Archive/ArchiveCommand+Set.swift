@@ -117,8 +117,12 @@ extension ArchiveCommand {
             return keys.keyFile.withBytes { String(decoding: $0, as: UTF8.self) }.split(separator: "\n").map(String.init)
         }
 
-        /// Asks first if the new limits delete something at once.
+        /// Asks first if the cluster forgets archived segments, or if the new limits delete something at once.
         private func isAllowed(_ client: AdminClient) async throws(ClusterError) -> Bool {
+            if new, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 0 {
+                let change = "Begins the archive again; replicas can then no longer get what only the former one has"
+                return try confirmation.allows(change, connection.output)
+            }
             let bytes = retainBytes?.amount.map { ArchivePurgeRequest(keepBytes: $0, dryRun: true) }
             let age = retainAge?.amount.map { ArchivePurgeRequest(keepAge: $0, dryRun: true) }
             let requests = [bytes, age].compactMap(\.self)
