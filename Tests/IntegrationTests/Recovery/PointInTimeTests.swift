@@ -281,7 +281,7 @@ extension IntegrationTests {
             try await site.recover(cut + ["--no-sync"], to: accident.beforeDrop)
 
             // The user with the exact name wins, so the node would not end the dump.
-            try await site.restoreDump()
+            try await site.restoreCopy()
             try await site.cluster.control(
                 "users", "add", "repl+before=\(accident.drop)", "--password-file", site.cluster.nodes[0].folder.file("password"))
             try await site.expectRefusal("does not end a dump at the cut", cut)
