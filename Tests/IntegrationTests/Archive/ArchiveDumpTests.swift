@@ -19,7 +19,7 @@ extension IntegrationTests {
             try await Command.run(
                 try await RealServers.program("mysqlbinlog"),
                 [
-                    "--read-from-remote-server", "--to-last-log", "--verify-binlog-checksum", "--host=127.0.0.1",
+                    "--read-from-remote-source=BINLOG-DUMP-NON-GTIDS", "--to-last-log", "--verify-binlog-checksum", "--host=127.0.0.1",
                     "--port=\(node.mysqlPort)",
                     "--user=\(user)", "--get-server-public-key",
                 ] + options + [file], environment: ["MYSQL_PWD": account.password], within: .seconds(600))
@@ -51,7 +51,7 @@ extension IntegrationTests {
             try await archived.waitUntilArchived()
             let requests: [(file: String, options: [String])] = [
                 ("binlog.000001", []), (middle.file, ["--start-position=\(middle.position)"]), ("binlog.000002", []),
-                ("", byGTID(excluding: "\(uuid):1-7:9")),
+                ("binlog.000001", byGTID(excluding: "\(uuid):1-7:9")),
             ]
             var local: [Data] = []
             for (file, options) in requests { local.append(try await read(file, options).output) }
@@ -105,10 +105,10 @@ extension IntegrationTests {
             for isPurged in [false, true] {
                 if isPurged { try await archived.purgeLocalLog() }
                 #expect(numbers(try await read(as: "repl+before=\(uuid):5")) == [1, 2, 3, 4])
-                #expect(numbers(try await read("", as: until, byGTID(excluding: "\(uuid):1-2:6"))) == [3, 4])
+                #expect(numbers(try await read(as: until, byGTID(excluding: "\(uuid):1-2:6"))) == [3, 4])
                 #expect(numbers(try await read(as: since)) == [5, 6, 7, 8])
-                #expect(numbers(try await read("", as: since + "+before=\(uuid):8", byGTID(excluding: "\(uuid):6"))) == [5, 7])
-                let late = try await read("", as: until, byGTID(excluding: "\(uuid):1-7"))
+                #expect(numbers(try await read(as: since + "+before=\(uuid):8", byGTID(excluding: "\(uuid):6"))) == [5, 7])
+                let late = try await read(as: until, byGTID(excluding: "\(uuid):1-7"))
                 #expect(numbers(late).isEmpty && late.errors.contains("ends this dump before the transaction \(uuid):5"), "\(late.errors)")
             }
             #expect(try await read(as: "repl+until=14:05").errors.contains("'14:05' is not a time"))
