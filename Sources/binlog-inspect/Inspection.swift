@@ -21,6 +21,8 @@ struct InspectOptions {
     var stopPosition: UInt64?
     /// The value of `--password-file`.
     var passwordFile: String?
+    /// The inputs that are archives.
+    var archives: [String: ArchiveInput] = [:]
     /// Lets another thread end the waiting.
     var stopper = Stopper()
     /// Counts the bytes that were read.
@@ -139,15 +141,16 @@ struct Inspection: ~Copyable {
     // MARK: - Files
 
     private mutating func inspect(_ input: String, follows: Bool) throws(ToolError) {
-        let isDirectory = InputKind(of: input) == .directory
-        if isDirectory { check?.beginDirectory() }
+        let kind = InputKind(of: input)
+        if kind == .directory || kind == .archive { check?.beginLog() }
         try inspectFiles(of: input, follows: follows)
-        if isDirectory, !follows { try check?.endDirectory(input) }
+        if kind == .directory, !follows { try check?.endDirectory(input) }
     }
 
     private mutating func inspectFiles(of input: String, follows: Bool) throws(ToolError) {
         var inputOptions = InputOptions(tool: "binlog-inspect")
         inputOptions.passwordFile = options.passwordFile
+        inputOptions.archives = options.archives
         inputOptions.selection = options.filter
         inputOptions.readsAll = options.verify
         inputOptions.checksFiles = !options.verify
@@ -192,7 +195,8 @@ struct Inspection: ~Copyable {
         let part = nextPart
         nextPart = Part()
         let place = definitions?.place(of: file.path) ?? .end
-        writer.enter(InspectedFile(path: file.path, input: file.argument, place: place), isInside: writer.isOpen)
+        writer.enter(
+            InspectedFile(path: file.path, name: file.archived?.fileName, input: file.argument, place: place), isInside: writer.isOpen)
         if options.filter.wantsOthers || options.verify { writer.addComment("# \(file.path == "-" ? "stdin" : file.path)\n") }
         do throws(ToolError) {
             guard try read(&walk, file, part) else { return false }
@@ -251,7 +255,8 @@ struct Inspection: ~Copyable {
         let file = writer.file
         writer.enter(
             InspectedFile(
-                path: file.path, input: file.input, place: file.place, description: walk.description, checksum: walk.reader.checksum),
+                path: file.path, name: file.name, input: file.input, place: file.place, description: walk.description,
+                checksum: walk.reader.checksum),
             isInside: walk.isInTransaction && walk.isWanted)
         // GTIDs of the other kind of server match nothing. That is reported once.
         let version = ServerVersion(parsing: walk.description?.serverVersion ?? "")

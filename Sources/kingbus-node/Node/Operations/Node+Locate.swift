@@ -1,10 +1,11 @@
+import Archive
 import ClusterAPI
 import Common
 import HTTPTypes
 import Log
 import NIOCore
-import NIOPosix
 import NodeAdmin
+import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodeServing
@@ -22,15 +23,18 @@ extension Node {
             }
         }
         do {
-            return try await NIOThreadPool.singleton.runIfActive { [mysql] in
-                try LocateAnswer(target, after: held, mysql.cutSearch { .now >= deadline })
-            }
+            return try await mysql.search(isOver: { .now >= deadline }, { try LocateAnswer(target, after: held, $0) })
         } catch let error as AdminError {
             throw error
         } catch is CutSearch.Interruption {
             throw AdminError(
                 .serviceUnavailable, code: AdminClient.searchingReason, message: "the node is still making the time index of its log",
                 hint: "Ask again. The search continues where it has stopped.")
+        } catch let error as ArchiveError {
+            archiveOpener.damage.note(error)
+            throw AdminError(
+                .badGateway, code: "archive_unreadable", message: "the archive cannot be searched: \(error)",
+                hint: "To search only the node's log for a time, give --after with the GTIDs before one of its segments.")
         } catch {
             log.catalog.suspect(error)
             throw AdminError(
