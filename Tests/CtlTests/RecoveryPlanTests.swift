@@ -53,10 +53,11 @@ import ToolArguments
     @Test("an older release, a member of a group, and a server that the cluster knows are refused")
     func servers() throws {
         var status = try SampleStatus.status(SampleStatus.json())
+        var registered: [ServerStatus] = []
         func refusal(_ change: (inout ObservedServer) -> Void = { _ in }) throws -> String {
             var server = try server()
             change(&server.replica.facts)
-            do throws(ClusterError) { try server.check(in: status, registered: [], log: GTIDSet()) } catch { return error.message }
+            do throws(ClusterError) { try server.check(in: status, registered: registered, log: GTIDSet()) } catch { return error.message }
             return "accepted"
         }
         #expect(try refusal() == "accepted")
@@ -68,6 +69,12 @@ import ToolArguments
         gone.serverUUID = Self.own
         status.goneReplicas = [GoneReplica(gone, lastSeen: "")]
         #expect(try refusal().contains("server_uuid of the replica"))
+        registered = [
+            ServerStatus(
+                name: "db2", address: "db2:3306", serverUUID: Self.own, role: .replica, standing: .member, priority: 100, version: nil,
+                readOnly: nil, lagSeconds: nil, missingGTIDSet: nil, surplusGTIDSet: nil, reachedBy: [], problems: [])
+        ]
+        #expect(try refusal().contains("server_uuid of the registered server db2"))
     }
 
     @Test("a later run restores the values from before the first run, and the user's own text")

@@ -67,12 +67,22 @@ struct ArchiveCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
 
-        @Flag(help: "Resume even if another cluster writes to the archive. If the archive is gone, begin again from the nodes' log.")
+        @Flag(
+            help:
+                "Resume even if another cluster writes to the archive. If the archive is gone, begin again from the nodes' log. Asks first."
+        )
         var force = false
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            try printArchive(try await client.changeArchive(.resume(ArchiveResumption(force: force))))
+            if force || confirmation.dryRun {
+                let change =
+                    "Begins a new timeline of the archive"
+                    + (force ? "; another cluster that writes there pauses, and segments that the store lacks now are forgotten" : "")
+                guard try confirmation.allows(change, connection.output) else { return .success }
+            }
+            return try printArchive(try await client.changeArchive(.resume(ArchiveResumption(force: force))))
         }
     }
 
@@ -141,6 +151,7 @@ extension CtlCommand {
 extension AdminClient {
     /// Sends a request again and again while the leader waits for the store or watches it. Both end by themselves.
     func changeArchive(_ request: ArchiveRequest) async throws(ClusterError) -> Answer {
+        let start = ContinuousClock.now
         while true {
             do throws(ClusterError) {
                 switch request {
@@ -151,7 +162,8 @@ extension AdminClient {
                 }
             } catch {
                 guard error.reason == ArchiveRequest.workingCode, !Task.isCancelled else { throw error }
-                try? await Task.sleep(for: .milliseconds(250))
+                // Each request of resume lists the store, and three intervals may be hours. The leader keeps a result for five seconds.
+                try? await Task.sleep(for: min(max((ContinuousClock.now - start) / 20, .milliseconds(250)), .seconds(4)))
             }
         }
     }

@@ -57,7 +57,7 @@ extension IntegrationTests {
             try await archived.write(megabytes: 2)
             try await archived.waitForAlert("archive_unreachable")
             try await archived.expectRefusal(["archive", "resume"], naming: "--force")
-            try await cluster.control("archive", "resume", "--force")
+            try await cluster.control("archive", "resume", "--force", "--yes")
             try await archived.purgeLocalLog()
             #expect(try await archived.archiveStatus().timeline != first)
             try await archived.expectWholeHistory(at: cluster["n1"])
