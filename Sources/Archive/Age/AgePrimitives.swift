@@ -1,7 +1,21 @@
 import CLibcrypto
 import Common
 
-// The algorithms of age, from libcrypto. With keys of the right length its functions fail only without memory, so a failure ends the process.
+// The algorithms of age, from libcrypto. No key is read unless it has them. With keys of the right length its functions then fail only without
+// memory, so a failure ends the process.
+
+/// Whether libcrypto offers X25519 and ChaCha20-Poly1305. In FIPS mode it does not.
+let hasAgeAlgorithms: Bool = {
+    let (keys, exchange) = (EVP_KEYMGMT_fetch(nil, "X25519", nil), EVP_KEYEXCH_fetch(nil, "X25519", nil))
+    let cipher = EVP_CIPHER_fetch(nil, "ChaCha20-Poly1305", nil)
+    defer {
+        EVP_CIPHER_free(cipher)
+        EVP_KEYEXCH_free(exchange)
+        EVP_KEYMGMT_free(keys)
+        ERR_clear_error()
+    }
+    return keys != nil && exchange != nil && cipher != nil
+}()
 
 enum X25519 {
     static let byteCount = 32

@@ -35,8 +35,11 @@ package struct ArchiveKeys: Equatable, Sendable {
 
     /// Reads one key a line. Empty lines and comments are skipped. The file may have been saved on Windows.
     ///
-    /// - Throws: ``Problem`` if there is no key, a line is not a key, or there are more than ``maxCount``.
+    /// - Throws: ``Problem`` if there is no key, a line is not a key, there are more than ``maxCount``, or libcrypto cannot use keys.
     package init(keyFile bytes: some RandomAccessCollection<UInt8>) throws(Problem) {
+        guard hasAgeAlgorithms else {
+            throw Problem(description: "age needs X25519 and ChaCha20-Poly1305, and this machine's OpenSSL lacks them, as in FIPS mode")
+        }
         guard bytes.count <= Self.maxFileBytes else { throw Problem(description: "the file is too long for a key file of age-keygen") }
         let text = SavedText.utf8(bytes)
         let lineEnd = text.contains(UInt8(ascii: "\n")) ? UInt8(ascii: "\n") : UInt8(ascii: "\r")
