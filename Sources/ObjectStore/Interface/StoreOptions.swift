@@ -30,7 +30,8 @@ package struct StoreOptions: Sendable {
 package struct StoreLimits: Hashable, Sendable {
     /// A request fails if no byte has moved for so long.
     package var idleMilliseconds: UInt64
-    /// A request with a temporary failure is sent again until so long after its first attempt began. With 0, there is one attempt.
+    /// A request with a temporary failure is sent again until its attempts and pauses have taken so long. With 0, there is one attempt.
+    /// An attempt counts for at most ``idleMilliseconds``, so that a large request on a slow connection is repeated, too.
     package var retryMilliseconds: UInt64
 
     package init(idleMilliseconds: UInt64 = 20_000, retryMilliseconds: UInt64 = 30_000) {

@@ -55,10 +55,12 @@ final class Bucket: Sendable {
                 request, body: body, maxBytes: maxBytes, idleMilliseconds: limits.idleMilliseconds, cancellation: cancellation)
         }
 
-        let start = MonotonicTime.now
+        // In milliseconds. See `StoreLimits.retryMilliseconds`.
+        var spent: UInt64 = 0
         var maxPause = Self.firstPauseMilliseconds
         var corrected: Set<StoreError.Code> = []
         while true {
+            let start = MonotonicTime.now
             var used: StoreCredentials?
             var storeTime: Int?
             do throws(StoreError) {
@@ -81,11 +83,13 @@ final class Bucket: Sendable {
                     credentials.forget(used)
                     if (try? credentials.credentials(at: now, send: send)) != used { continue }
                 }
-                let spent = UInt64(MonotonicTime.now.seconds(since: start) * 1000)
+                spent += min(UInt64((MonotonicTime.now.seconds(since: start) * 1000).rounded(.up)), limits.idleMilliseconds)
                 guard error.isTemporary, spent < limits.retryMilliseconds else {
                     throw error.during("cannot \(request.action)", hiding: [used?.sessionToken])
                 }
-                try cancellation.sleep(milliseconds: .random(in: 0...min(maxPause, limits.retryMilliseconds - spent)))
+                let pause = UInt64.random(in: 0...min(maxPause, limits.retryMilliseconds - spent))
+                try cancellation.sleep(milliseconds: pause)
+                spent += pause
                 maxPause = min(maxPause * 2, Self.maxPauseMilliseconds)
             }
         }
