@@ -34,6 +34,11 @@ import Testing
         expectError(.noCredentials, folder.path("x"), "no such file") { try StoreCredentials(file: folder.path("x"), profile: nil) }
     }
 
+    @Test func `nested values are not the profile's own`() {
+        let file = ProfileFile("[a]\nregion = own\ns3 =\n  region = nested\n\n# c\n\tx = 1\noutput = json\nsts =\n[b]\n  region = b\n")
+        #expect(file.sections == ["a": ["region": "own", "output": "json"], "b": ["region": "b"]])
+    }
+
     @Test func `the sources have the order of AWS's tools`() throws {
         let home = try TemporaryFolder()
         try FileManager.default.createDirectory(atPath: home.path(".aws"), withIntermediateDirectories: false)

@@ -60,18 +60,23 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
     package var customMirror: Mirror { Mirror(self, children: ["accessKeyID": accessKeyID]) }
 }
 
-/// The sections of `~/.aws/credentials` or `~/.aws/config`. Lines that are not understood are ignored.
+/// The sections of `~/.aws/credentials` or `~/.aws/config`. Lines that are not understood are ignored. So are nested values: the
+/// lines that are indented below a name without a value, such as `s3 =`.
 struct ProfileFile {
     /// The values by their names in lower case. `[profile NAME]` counts as `[NAME]`, and lines before any section as `[default]`.
     private(set) var sections: [String: [String: String]] = [:]
 
     init(_ text: String) {
         var section = "default"
-        for line in text.trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline).map(trimmed) {
+        var parentIndent = Int.max
+        for whole in text.trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline) {
+            let (line, indent) = (trimmed(whole), whole.prefix(while: \.isWhitespace).count)
             if line.hasPrefix("["), let end = line.firstIndex(of: "]") {
                 section = trimmed(trimmed(line[..<end].dropFirst()).trimmingPrefix("profile "))
-            } else if !line.hasPrefix("#"), !line.hasPrefix(";"), let equals = line.firstIndex(of: "=") {
+                parentIndent = .max
+            } else if indent <= parentIndent, !line.hasPrefix("#"), !line.hasPrefix(";"), let equals = line.firstIndex(of: "=") {
                 let value = trimmed(line[equals...].dropFirst())
+                parentIndent = value.isEmpty ? indent : .max
                 if !value.isEmpty { sections[section, default: [:]][trimmed(line[..<equals]).lowercased()] = value }
             }
         }
