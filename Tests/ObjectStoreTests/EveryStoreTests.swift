@@ -120,8 +120,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true]) func `requests are counted by kind and result`(usesServer: Bool) async throws {
-        let place = try TestStore(on: usesServer ? await S3Server.shared() : nil)
+    @Test(arguments: [StoreKind.folder, .seaweed]) func `requests are counted by kind and result`(kind: StoreKind) async throws {
+        let place = try await kind.place()
         let requests = StoreRequests()
         try await onThread {
             let store = try place.open(requests: requests)

@@ -8,18 +8,26 @@ enum StoreKind: CaseIterable, Sendable {
 
     static var tested: [StoreKind] { ProcessInfo.processInfo.environment["KINGBUS_LONG"] == "1" ? allCases : [.folder, .seaweed] }
 
-    /// Runs a test with an empty store on a thread of its own, unless this machine cannot install the server.
+    /// An empty store. If this machine cannot install the server, the test's case ends here, and is reported as cancelled.
+    func place(proxied: Bool = false) async throws -> TestStore {
+        guard self != .folder else { return try TestStore(on: nil) }
+        guard let server = try await S3Server.shared(self == .moto ? .moto : .seaweed) else {
+            try Test.cancel("needs \(self == .moto ? "moto" : "SeaweedFS"), which this machine cannot install")
+        }
+        return try TestStore(on: server, proxied: proxied)
+    }
+
+    /// Runs a test with an empty store on a thread of its own.
     func withStore(_ test: @escaping @Sendable (any ObjectStore) throws -> Void) async throws {
-        let server = self == .folder ? nil : try await S3Server.shared(self == .moto ? .moto : .seaweed)
-        guard self == .folder || server != nil else { return }
-        let place = try TestStore(on: server)
+        let place = try await place()
         try await onThread { try withExtendedLifetime(place) { try test(place.open()) } }
     }
 }
 
 /// Runs a test with an empty store on SeaweedFS, which it reaches through a proxy.
 func withProxy(_ test: @escaping @Sendable (any ObjectStore, FaultProxy, TestStore) throws -> Void) async throws {
-    guard let place = try await TestStore.proxied(), let proxy = place.proxy else { return }
+    let place = try await StoreKind.seaweed.place(proxied: true)
+    let proxy = try #require(place.proxy)
     try await onThread { try test(place.open(), proxy, place) }
 }
 

@@ -73,17 +73,19 @@ package final class FaultProxy: Sendable {
     }
 
     private static func reply(to request: HTTPMessage, with fault: Fault?, port: Int) -> MockHTTPServer.Reply {
-        var request = request
+        var (request, attempts) = (request, 60)
         switch fault {
         case .slowDown: return .answer(.s3Error(503, "SlowDown", "too many requests"))
         case .errorInSuccess: return .answer(.s3Error(200, "InternalError", "try again"))
         case .answer(let answer): return .answer(answer)
         case .hang: return .silence
         case .delay(let milliseconds): usleep(milliseconds * 1000)
-        case .flippedRequest: flip(&request.body)
+        case .flippedRequest:
+            flip(&request.body)
+            attempts = 1
         case .cutAnswer, .flippedAnswer, .lostAnswer, nil: break
         }
-        guard var answer = request.send(toPort: port) else { return .close }
+        guard var answer = forward(request, to: port, attempts: attempts) else { return .close }
         switch fault {
         case .cutAnswer: answer.body.removeLast(answer.body.count / 2)
         case .flippedAnswer: flip(&answer.body)
@@ -91,6 +93,15 @@ package final class FaultProxy: Sendable {
         default: break
         }
         return .answer(answer)
+    }
+
+    /// An overloaded server has temporary failures of its own. The client does not see them, so that a test can count its requests.
+    private static func forward(_ request: HTTPMessage, to port: Int, attempts: Int) -> HTTPMessage? {
+        for _ in 1..<attempts {
+            if let answer = request.send(toPort: port), !answer.firstLine.hasPrefix("HTTP/1.1 5") { return answer }
+            usleep(500_000)
+        }
+        return request.send(toPort: port)
     }
 
     private static func flip(_ bytes: inout [UInt8]) {
