@@ -68,6 +68,23 @@ import Testing
         #expect(try sample.recorded(0..<4, of: log).firstSegment(reaching: 41_000_000) == nil)
     }
 
+    @Test func `a segment without transactions does not hide a missing one before it`() throws {
+        var log = try SampleHistory()
+        for time in [10, 20, nil, 30, nil] as [UInt64?] {
+            if let time { try log.transaction(time: time) }
+            try log.roll()
+        }
+        let sample = try SampleArchive()
+        let names = try sample.write(log)
+        let catalog = try sample.recorded(0..<5, of: log)
+        #expect(try [25, 31].map { try catalog.firstSegment(reaching: $0 * 1_000_000)?.name } == [names[3], nil])
+        for lost in [3, 1] {
+            try sample.archive.delete(names[lost])
+            #expect(failure { try catalog.firstSegment(reaching: 25_000_000) } == .missing)
+            try sample.write(log)
+        }
+    }
+
     @Test func `a search among thousands of segments needs few requests`() throws {
         let (sample, log) = (try SampleArchive(), try SampleHistory(segments: 2100))
         let names = try sample.write(log)

@@ -46,34 +46,42 @@ extension ArchiveCatalog {
     }
 
     /// Finds the first segment, in the order of the log, that may have a transaction with a commit time of `time` or later. It reads names, and
-    /// opens only that segment. The times in names are rounded up, so the segment's transactions may all be up to a second too early.
+    /// opens only that segment and those without transactions directly before it. The times in names are rounded up, so the segment's
+    /// transactions may all be up to a second too early.
+    ///
+    /// A name does not show where its segment ends. So a missing segment is not noticed if a later one has only earlier transactions. It has
+    /// the wanted transaction only if the times are out of order by a whole segment.
     ///
     /// - Parameters:
     ///   - time: microseconds since 1970.
     ///   - index: the first index of the segment that the search begins with.
-    /// - Throws: ``ArchiveError``: `missing` if the segment before the result is missing, or the last recorded one, because it may be the right one.
+    /// - Throws: ``ArchiveError``: `missing` if a segment is missing between the last one with earlier transactions and the result, or the
+    ///   end of the recorded segments. It may be the right one.
     package func firstSegment(reaching time: UInt64, from index: UInt64 = 0) throws(ArchiveError) -> ArchivedSegment? {
-        var (skipped, found): (SegmentName?, SegmentName?) = (nil, nil)
+        // The first index of the first segment that is expected, if it is known.
+        var first = index > indexes.lowerBound || isRecorded ? max(index, indexes.lowerBound) : nil
+        var (earlier, found): (SegmentName?, SegmentName?) = (nil, nil)
         try forEach(from: index) { object in
-            if let seconds = object.name.seconds, seconds.upperBound * 1_000_000 >= time {
-                found = object.name
-            } else {
-                skipped = object.name
-            }
+            first = first ?? object.name.firstIndex
+            guard let seconds = object.name.seconds else { return true }
+            if seconds.upperBound * 1_000_000 >= time { found = object.name } else { earlier = object.name }
             return found == nil
         }
-        // The first index of the first segment that is expected, if it is known.
-        let first = index > indexes.lowerBound || isRecorded ? max(index, indexes.lowerBound) : nil
+        guard let first else { return nil }
         guard let found else {
-            guard isRecorded, let first, first < indexes.upperBound else { return nil }
-            guard let skipped else { throw missing(first) }
-            // This throws if the last segments are missing.
-            return try segment(after: try segment(beginningWith: skipped.firstIndex).end)
+            guard isRecorded, first < indexes.upperBound else { return nil }
+            // This throws if one of the last segments is missing.
+            var last = try segment(beginningWith: earlier?.firstIndex ?? first)
+            while let next = try segment(after: last.end) { last = next }
+            return nil
         }
-        let segment = try segment(beginningWith: found.firstIndex)
-        let before = segment.segment.startState.segment.firstIndex
-        if let expected = skipped.map({ $0.firstIndex + 1 }) ?? first, before >= expected { throw missing(before) }
-        return segment
+        let result = try segment(beginningWith: found.firstIndex)
+        let expected = earlier.map { $0.firstIndex + 1 } ?? first
+        var later = result
+        while case let before = later.segment.startState.segment.firstIndex, before >= expected, before < later.name.firstIndex {
+            later = try segment(beginningWith: before)
+        }
+        return result
     }
 
     /// The name of the newest segment; nil if there is none.

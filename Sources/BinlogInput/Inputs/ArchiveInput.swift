@@ -62,7 +62,8 @@ package final class ArchiveInput: Sendable {
         self.argument = argument
         self.end = end
         firstIndex = objects.dropFirst(first).first?.name.firstIndex
-        unselectedIndex = objects.dropFirst((last ?? -1) + 1 + margin).first?.name.firstIndex ?? .max
+        // A segment without transactions does not show that the pieces after it are too late.
+        unselectedIndex = objects.dropFirst((last ?? -1) + 1 + margin).first { $0.name.seconds != nil }?.name.firstIndex ?? .max
         estimatedBytes = UInt64(min(stored * ratio, 1e18)) + end.tails.reduce(0) { $0 + $1.file.size() }
     }
 
@@ -84,8 +85,10 @@ package final class ArchiveInput: Sendable {
         var first = 0
         if let since = filter.since {
             first = objects.firstIndex { ($0.name.seconds?.upperBound).map { $0 * 1_000_000 >= since } == true } ?? objects.count
-            // A missing segment has no name. The one before the first selected one shows whether there is a gap between them.
-            if first > 0 { _ = try catalog.segment(after: try catalog.segment(beginningWith: objects[first - 1].name.firstIndex).end) }
+            // A missing segment has no name. The chain from the last earlier transaction on shows whether there is a gap.
+            for object in objects[(objects[..<first].lastIndex { $0.name.seconds != nil } ?? 0)..<first] {
+                _ = try catalog.segment(after: try catalog.segment(beginningWith: object.name.firstIndex).end)
+            }
         }
         if let wanted = filter.included, let segment = try catalog.lastSegment(whereStart: { wanted.intersection($0.executed).isEmpty }) {
             first = max(first, objects.firstIndex { $0.name.firstIndex == segment.name.firstIndex } ?? 0)
