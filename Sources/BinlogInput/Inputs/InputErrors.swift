@@ -20,7 +20,7 @@ extension ToolError {
             }
         // The store's own message may begin with the object, too.
         let reason = error.reason.hasPrefix("\(error.object): ") ? String(error.reason.dropFirst(error.object.count + 2)) : error.reason
-        self.init(code, file: error.object, reason, hint: error.code == .noKey ? "name the file with the key: --key-file FILE" : nil)
+        self.init(code, file: error.object, reason)
     }
 
     /// The error for a data directory, or for a file that is read from an archive.
