@@ -135,7 +135,9 @@ extension ArchiveCommand {
             }
             guard most != nil || confirmation.dryRun else { return true }
             let change = most.map { "Deletes \($0.summary) from the archive now, and more as it grows" }
-            return try confirmation.allows(change ?? "Changes the archive's settings; nothing exceeds its limits now", connection.output)
+            let unchecked = url != nil || credentialsFile != nil || noCredentials ? ". A dry run does not try the store" : ""
+            return try confirmation.allows(
+                change ?? "Changes the archive's settings; nothing exceeds its limits now\(unchecked)", connection.output)
         }
     }
 }
