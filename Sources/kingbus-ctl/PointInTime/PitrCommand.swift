@@ -105,6 +105,7 @@ struct PitrCommand: CtlCommand {
             ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: login.replicaUser, password: try login.password())
         let cut = try await cut(after: restored.facts.executed, client)
         let log = try nodes.log()
+        try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
         let beforeCut = try status.set(cut.gtidSetBefore)
         let plan = RecoveryPlan(
             server: restored, before: try cut.transaction.map(Self.gtid(of:)), goal: toEnd ? beforeCut.union(log.executed) : beforeCut,

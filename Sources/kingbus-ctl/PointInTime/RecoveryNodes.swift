@@ -10,6 +10,8 @@ struct RecoveryNodes {
     struct Log {
         var executed: GTIDSet
         var purged: GTIDSet
+        /// The upstream's `lower_case_table_names`; 0 if it is not known.
+        var lowerCaseTableNames: Int = 0
     }
 
     let ports: [HostPort]
@@ -45,12 +47,13 @@ struct RecoveryNodes {
         let answer: ResultSet
         do throws(ClientError) {
             let connection = try MySQLConnection(to: url(node, before: nil), password: secret, options: Self.options)
-            answer = try connection.query("SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged")
+            answer = try connection.query(
+                "SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, @@GLOBAL.lower_case_table_names")
         } catch { throw explained(error) }
         guard answer.text(row: 0, column: 0) == clusterUUID, let executed = try? GTIDSet(parsing: answer.text(row: 0, column: 1) ?? ""),
             let purged = try? GTIDSet(parsing: answer.text(row: 0, column: 2) ?? "")
         else { throw ClusterError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise at the nodes") }
-        return Log(executed: executed, purged: purged)
+        return Log(executed: executed, purged: purged, lowerCaseTableNames: answer.text(row: 0, column: 3).flatMap { Int($0) } ?? 0)
     }
 
     /// A node of an older release without users accepts a bounded login, and ignores the bound. So does a node with a user of that name.

@@ -28,6 +28,14 @@ extension RestoredServer {
         guard findings.isEmpty else { throw .refusal(findings.problems, findings.hint(at: nil)) }
     }
 
+    /// A statement is logged as it was typed. If only the primary ignores letter case, `DROP DATABASE IF EXISTS Shop` does nothing here.
+    func check(lowerCaseTableNames upstream: Int) throws(ClusterError) {
+        guard upstream != 0, !ignoresLetterCase else { return }
+        throw .refusal(
+            "lower_case_table_names is 0 there and \(upstream) on the primary, so statements can miss their tables",
+            "restore the backup on a server that was initialized with lower_case_table_names=1")
+    }
+
     /// The server of the cluster that has the same `server_uuid`, in words.
     private func ownerOfUUID(in status: StatusAnswer, registered: [ServerStatus], log: GTIDSet) -> String? {
         let uuid = facts.serverUUID

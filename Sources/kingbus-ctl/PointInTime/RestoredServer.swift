@@ -18,6 +18,8 @@ struct RestoredServer {
     var hasDatabases: Bool = false
     /// Whether scheduled events will run as soon as it accepts writes.
     var hasDueEvents: Bool = false
+    /// Whether `Orders` and `orders` are one table there.
+    var ignoresLetterCase: Bool = false
 
     var facts: ObservedServer { replica.facts }
 
@@ -46,10 +48,12 @@ extension RestoredServer {
             SELECT @@GLOBAL.\(RecoveryNote.variable), \
             EXISTS (SELECT 1 FROM information_schema.schemata \
             WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')), \
-            @@GLOBAL.event_scheduler = 'ON' AND EXISTS (SELECT 1 FROM information_schema.events WHERE status = 'ENABLED')
+            @@GLOBAL.event_scheduler = 'ON' AND EXISTS (SELECT 1 FROM information_schema.events WHERE status = 'ENABLED'), \
+            @@GLOBAL.lower_case_table_names <> 0
             """)
         noteText = answer.text(row: 0, column: 0) ?? ""
         hasDatabases = answer.text(row: 0, column: 1) == "1"
         hasDueEvents = answer.text(row: 0, column: 2) == "1"
+        ignoresLetterCase = answer.text(row: 0, column: 3) == "1"
     }
 }
