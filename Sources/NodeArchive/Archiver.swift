@@ -124,8 +124,10 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
             findings = Findings()
             if let session { startThreads(session) }
         }
-        guard let settings, term != nil else { return lag = ArchiveLag() }
+        guard let settings else { return lag = ArchiveLag() }
+        // Followers take samples, too. Otherwise each election would hide an archive that is behind.
         lag.note(visibleIndex: snapshot.visibleIndex, archivedIndex: archivedEnd(findings.tail, settings)?.index ?? 0, at: host.uptime)
+        if term == nil { lag.follow() } else { lag.lead(knowsArchive: findings.isCompared, at: host.uptime) }
     }
 
     private func startThreads(_ session: ArchiveSession) {

@@ -10,7 +10,7 @@ package struct ArchiveReport: Hashable, Sendable {
         package var archivedIndex: UInt64 = 0
         /// The transactions up to that entry, together with those before the archive's first segment.
         package var archivedGTIDs: GTIDSet = GTIDSet()
-        /// How long the oldest visible entry that is not archived has waited, as far as this leader has seen.
+        /// How long the oldest visible entry that is not archived has waited, as far as this node has seen.
         package var lagSeconds: Double = 0
         /// The size of the log after ``archivedIndex``.
         package var pendingBytes: UInt64 = 0

@@ -4,6 +4,13 @@ struct ArchiveLag {
 
     /// The entries up to `index` became visible at `time` or later, oldest first.
     private var samples: [(index: UInt64, time: UInt64)] = []
+    /// Until a leader has seen how far the pieces of the former one reach, no entry counts as older than this: the time when it began to lead.
+    private var earliest: UInt64?
+
+    mutating func follow() { earliest = nil }
+
+    /// - Parameter knowsArchive: whether the leader has compared the store with its log.
+    mutating func lead(knowsArchive: Bool, at now: UInt64) { earliest = knowsArchive ? 0 : earliest ?? now }
 
     /// - Parameter now: milliseconds of uptime.
     mutating func note(visibleIndex: UInt64, archivedIndex: UInt64, at now: UInt64) {
@@ -17,6 +24,6 @@ struct ArchiveLag {
     }
 
     func milliseconds(after archivedIndex: UInt64, at now: UInt64) -> UInt64 {
-        samples.first { $0.index > archivedIndex }.map { now - min($0.time, now) } ?? 0
+        samples.first { $0.index > archivedIndex }.map { now - min(max($0.time, earliest ?? now), now) } ?? 0
     }
 }

@@ -74,6 +74,7 @@ import Testing
 
     @Test func `the lag is the age of the oldest entry that waits, also with many samples`() {
         var lag = ArchiveLag()
+        lag.lead(knowsArchive: true, at: 0)
         lag.note(visibleIndex: 5, archivedIndex: 5, at: 0)
         #expect(lag.milliseconds(after: 5, at: 900) == 0)
         for second in 1...UInt64(1000) { lag.note(visibleIndex: 5 + second, archivedIndex: 5, at: second * 1000) }
@@ -81,5 +82,17 @@ import Testing
         #expect(lag.milliseconds(after: 505, at: 1_000_000) >= 499_000)
         #expect(lag.milliseconds(after: 1004, at: 1_000_500) == 500)
         #expect(lag.milliseconds(after: 1005, at: 1_000_500) == 0)
+    }
+
+    @Test func `a new leader counts the time before its election, once it knows what the archive lacks`() {
+        var lag = ArchiveLag()
+        lag.note(visibleIndex: 6, archivedIndex: 0, at: 1000)
+        lag.note(visibleIndex: 7, archivedIndex: 0, at: 30_000)
+        lag.lead(knowsArchive: false, at: 90_000)
+        #expect(lag.milliseconds(after: 0, at: 90_200) == 200)
+        lag.lead(knowsArchive: true, at: 90_200)
+        #expect(lag.milliseconds(after: 6, at: 90_200) == 60_200)
+        lag.follow()
+        #expect(lag.milliseconds(after: 0, at: 95_000) == 0)
     }
 }
