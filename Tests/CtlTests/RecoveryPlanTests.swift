@@ -77,6 +77,15 @@ import ToolArguments
         #expect(try refusal().contains("server_uuid of the registered server db2"))
     }
 
+    @Test("a server that minds the letter case of names is refused if the primary ignores it")
+    func letterCase() throws {
+        var restored = try server()
+        try restored.check(lowerCaseTableNames: 0)
+        #expect(throws: ClusterError.self) { try restored.check(lowerCaseTableNames: 1) }
+        restored.ignoresLetterCase = true
+        try restored.check(lowerCaseTableNames: 1)
+    }
+
     @Test("a later run restores the values from before the first run, and the user's own text")
     func formerValues() throws {
         var first = try server()

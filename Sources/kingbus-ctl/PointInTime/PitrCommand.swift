@@ -115,7 +115,18 @@ struct PitrCommand: CtlCommand {
                 "an unfinished recovery has another cut, and \(until) may mean another day now",
                 "go on with \(note.cutOption), or give the date")
         }
-        try plan.check(log: log.executed.union(beforeCut), purged: log.purged)
+        do { try plan.check(log: log.executed.union(beforeCut), purged: log.purged) } catch {
+            // A forgotten --time-zone moves the cut by hours, or to the day before.
+            var error = error
+            if until != nil, let next = cut.transaction {
+                error.hint = [error.hint, "in the time zone \(timeZone), the cut is before \(next.gtid) of \(next.time)"].compactMap(\.self)
+                    .joined(separator: "; ")
+            }
+            throw error
+        }
+        if restored.ignoresLetterCase, log.lowerCaseTableNames == 0 {
+            warn("only this server ignores the letter case of names (lower_case_table_names); a statement can change another table there")
+        }
         let node = try nodes.node(for: plan)
         if node.isLoopback || node.isWildcard, HostPort(parsing: mysql.endpoint)?.isLoopback == false {
             warn("only the machine of the node can reach \(node); set --mysql-advertise there")

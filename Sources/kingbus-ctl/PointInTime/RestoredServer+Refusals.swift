@@ -20,7 +20,7 @@ extension RestoredServer {
             throw .refusal(
                 "it has the server_uuid of \(owner), so it may be that server",
                 "name the server with the restored backup; only if you have restored a copy of a data directory here, stop the server, remove"
-                    + " auto.cnf, and start it with --skip-replica-start --super-read-only")
+                    + " auto.cnf, and start it with --skip-replica-start --super-read-only; if it has replicated since, restore it again")
         }
         try checkPrivileges()
         try checkUse()
