@@ -40,6 +40,11 @@ extension IntegrationTests {
             Example(command: "binlog-inspect --verify kingbus-data > /dev/null"),
             Example(command: "binlog-inspect --follow mysql://repl@db1", prints: ["- id=42, ", ManualScene.lateUser]),
             Example(command: "tar -xOf backup.tar binlog.000012 | binlog-inspect -", prints: ["- id=42, "]),
+            Example(
+                command: "binlog-inspect --since -2h --table shop.orders --key-file archive.key 's3://logs/shop?region=eu-west-1'",
+                given: { try await $0.archiveLog() }, prints: ["- id=42, "], omits: ["'ann'"]),
+            Example(
+                command: "binlog-inspect --verify --format summary --key-file archive.key file:///mnt/archive", prints: ["  shop.orders\n"]),
             Example(command: "binlog-inspect --schema mysql://reader@db1 binlog.000012", prints: ["+ id=1, user='ann'"]),
             Example(command: "CREATE USER reader IDENTIFIED BY '…';"),
             Example(command: "GRANT SELECT, TRIGGER ON *.* TO reader;"),
@@ -202,11 +207,12 @@ private final class ManualScene: Sendable {
 
     // MARK: - Commands
 
-    /// A line of a page with this server and this node in place of the hosts, and without passwords.
+    /// A line of a page with this server, this node and this archive in place of the page's, and without passwords.
     private func arguments(_ line: String) -> [String] {
         var line = line.replacing("UUID", with: uuid)
         for host in ["@db1", "@old"] { line = line.replacing(host, with: "@127.0.0.1:\(server.port)") }
         for host in ["n1:8707", "n2:8707"] { line = line.replacing(host, with: "127.0.0.1:\(node.adminPort)") }
+        for url in ["s3://logs/shop?region=eu-west-1", "file:///mnt/archive"] { line = line.replacing(url, with: archiveURL) }
         return ["-C", folder.path, "bash", "-o", "pipefail", "-c", line]
     }
 
@@ -232,6 +238,21 @@ private final class ManualScene: Sendable {
     /// A file that a command has written.
     func read(_ name: String) throws -> String {
         String(decoding: try Data(contentsOf: URL(filePath: folder.file(name))), as: UTF8.self)
+    }
+
+    // MARK: - The archive
+
+    private var archiveURL: String { "file://\(folder.file("archive"))" }
+
+    /// Lets the node copy its log to an encrypted archive in a folder.
+    func archiveLog() async throws {
+        try FileManager.default.createDirectory(atPath: folder.file("archive"), withIntermediateDirectories: false)
+        try await Command.succeed("/usr/bin/env", ["age-keygen", "-o", folder.file("archive.key")])
+        let commands = [
+            ["archive", "set", archiveURL, "--key-file", folder.file("archive.key"), "--interval", "1s"],
+            ["wait", "--for", "archive", "--timeout", "120s", "--gtid", try await server.value("SELECT @@gtid_executed")],
+        ]
+        for command in commands { try await Command.succeed(try Repository.program("kingbus-ctl"), command + ["--admin", node.adminURL]) }
     }
 
     // MARK: - The server
