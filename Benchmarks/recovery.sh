@@ -73,5 +73,6 @@ print_recovery() {
     row "$recovered_commits transactions of one row, with syncs, seconds" recovery.1.seconds pipe.recovery.1.seconds
     row "  without syncs" recovery.0.seconds pipe.recovery.0.seconds
     echo "
-The time of kingbus-ctl pitr --run includes its checks. Both ways use the same server and settings, and must give the primary's rows and GTIDs."
+The time of kingbus-ctl pitr --run includes its checks. Both ways begin with the same server and settings, and must give the primary's rows
+and GTIDs. While pitr runs, it has 8 workers and innodb_log_writer_threads=OFF."
 }

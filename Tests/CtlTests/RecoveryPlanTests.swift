@@ -86,6 +86,16 @@ import ToolArguments
         try restored.check(lowerCaseTableNames: 1)
     }
 
+    @Test("InnoDB's threads for the redo log are off only while the recovery runs")
+    func logWriterThreads() throws {
+        var restored = try server()
+        restored.values = ["innodb_log_writer_threads": "ON"]
+        #expect(
+            try plan(restored).beginning(from: Self.node, user: "repl", password: nil).contains(
+                "SET GLOBAL innodb_log_writer_threads = OFF"))
+        #expect(try plan(restored).ending.contains("SET GLOBAL innodb_log_writer_threads = ON"))
+    }
+
     @Test("a later run restores the values from before the first run, and the user's own text")
     func formerValues() throws {
         var first = try server()

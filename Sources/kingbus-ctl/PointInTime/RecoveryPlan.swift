@@ -106,6 +106,8 @@ struct RecoveryPlan {
         wanted["replica_parallel_type"] = "LOGICAL_CLOCK"
         wanted["replica_parallel_workers"] = "\(workers)"
         wanted["replica_preserve_commit_order"] = "ON"
+        // InnoDB's threads for the redo log spin while they wait, and take the processors from the workers. Older releases were not tried.
+        if server.facts.release >= ServerVersion(8, 0, 33) { wanted["innodb_log_writer_threads"] = "OFF" }
         if isWithoutSync { (wanted["sync_binlog"], wanted["innodb_flush_log_at_trx_commit"]) = ("0", "2") }
         return wanted.filter { name, value in server.values[name].map { $0 != value } ?? false }
     }

@@ -6,7 +6,7 @@ struct RestoredServer {
     /// The variables that a recovery changes only while it runs.
     static let changedVariables: [String] = [
         "replica_parallel_type", "replica_parallel_workers", "replica_preserve_commit_order", "sync_binlog",
-        "innodb_flush_log_at_trx_commit",
+        "innodb_flush_log_at_trx_commit", "innodb_log_writer_threads",
     ]
 
     var replica: ReplicaServer
