@@ -96,6 +96,16 @@ import ToolArguments
         #expect(try plan(restored).ending.contains("SET GLOBAL innodb_log_writer_threads = ON"))
     }
 
+    @Test(
+        "a release that can hang with limited relay logs gets no workers",
+        arguments: [("8.0.37", 8), ("8.0.38", 0), ("8.4.2", 0), ("9.7.4", 8)])
+    func limitedRelayLogs(version: String, workers: Int) throws {
+        var restored = try server()
+        (restored.replica.facts.version, restored.limitsRelayLogs) = (version, true)
+        let statements = try plan(restored).beginning(from: Self.node, user: "repl", password: nil)
+        #expect(statements.contains("SET GLOBAL replica_parallel_workers = \(workers)"))
+    }
+
     @Test("a later run restores the values from before the first run, and the user's own text")
     func formerValues() throws {
         var first = try server()

@@ -131,6 +131,9 @@ struct PitrCommand: CtlCommand {
         if node.isLoopback || node.isWildcard, HostPort(parsing: mysql.endpoint)?.isLoopback == false {
             warn("only the machine of the node can reach \(node); set --mysql-advertise there")
         }
+        if restored.mayHangWithWorkers {
+            warn("only one thread applies transactions, because this release of MySQL can hang with workers and relay_log_space_limit")
+        }
         if !plan.skip.isEmpty {
             warn("with --skip, the server has other rows than the cluster's servers under the same GTIDs; do not use it as their replica")
         }

@@ -104,7 +104,7 @@ struct RecoveryPlan {
     private var wantedValues: [String: String] {
         var wanted = server.note?.formerValues ?? [:]
         wanted["replica_parallel_type"] = "LOGICAL_CLOCK"
-        wanted["replica_parallel_workers"] = "\(workers)"
+        wanted["replica_parallel_workers"] = server.mayHangWithWorkers ? "0" : "\(workers)"
         wanted["replica_preserve_commit_order"] = "ON"
         // InnoDB's threads for the redo log spin while they wait, and take the processors from the workers. Older releases were not tried.
         if server.facts.release >= ServerVersion(8, 0, 33) { wanted["innodb_log_writer_threads"] = "OFF" }

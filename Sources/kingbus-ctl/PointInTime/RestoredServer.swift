@@ -20,8 +20,14 @@ struct RestoredServer {
     var hasDueEvents: Bool = false
     /// Whether `Orders` and `orders` are one table there.
     var ignoresLetterCase: Bool = false
+    /// Whether `relay_log_space_limit` is set.
+    var limitsRelayLogs: Bool = false
 
     var facts: ObservedServer { replica.facts }
+
+    /// Whether a parallel applier can wait forever there: if the relay logs are full, and a lost connection has cut a transaction (MySQL's bug
+    /// 117407). From 9.3 on, the applier always has workers.
+    var mayHangWithWorkers: Bool { limitsRelayLogs && facts.release >= ServerVersion(8, 0, 38) && facts.release < ServerVersion(9, 3, 0) }
 
     /// Nil unless a recovery was begun and not finished.
     var note: RecoveryNote? { RecoveryNote(parsing: noteText) }
@@ -49,11 +55,12 @@ extension RestoredServer {
             EXISTS (SELECT 1 FROM information_schema.schemata \
             WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')), \
             @@GLOBAL.event_scheduler = 'ON' AND EXISTS (SELECT 1 FROM information_schema.events WHERE status = 'ENABLED'), \
-            @@GLOBAL.lower_case_table_names <> 0
+            @@GLOBAL.lower_case_table_names <> 0, @@GLOBAL.relay_log_space_limit <> 0
             """)
         noteText = answer.text(row: 0, column: 0) ?? ""
         hasDatabases = answer.text(row: 0, column: 1) == "1"
         hasDueEvents = answer.text(row: 0, column: 2) == "1"
         ignoresLetterCase = answer.text(row: 0, column: 3) == "1"
+        limitsRelayLogs = answer.text(row: 0, column: 4) == "1"
     }
 }
