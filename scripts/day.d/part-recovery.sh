@@ -15,7 +15,7 @@ recovery_part() {
     goes_on
     drop=$(sql "$primary" "DROP TABLE shop.coupons; SHOW BINLOG EVENTS IN '$(
         sql "$primary" 'SHOW BINARY LOG STATUS' | cut -f 1
-    )'" | grep -B 1 'DROP TABLE .coupons' | grep -oE '[0-9a-f-]{36}:[0-9]+')
+    )'" | grep -B 1 'DROP TABLE .*coupons' | grep -oE '[0-9a-f-]{36}:[0-9]+')
     goes_on
     names="s/db9/kb4/; s/db1/$primary/; s/14:05/${time}Z/; s/UUID:8123/$drop/"
     with "$names" run desk docs/recovery.md "Find the transaction"
