@@ -100,7 +100,8 @@ import Testing
     @Test func `a heartbeat over a skipped transaction does not lead backwards`() throws {
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
-        try fixture.append(file.compressedTransaction(1, rowBytes: Array(repeating: 1, count: 200)) + file.transaction(2) + file.transaction(3))
+        try fixture.append(
+            file.compressedTransaction(1, rowBytes: Array(repeating: 1, count: 200)) + file.transaction(2) + file.transaction(3))
         #expect(try events(expanding: true, held: "2").map { $0[4] }.suffix(8) == [16, 4, 15, 41, 33, 2, 30, 16])
     }
 
