@@ -37,8 +37,9 @@ END
     say "Change the primary automatically"
     run desk docs/failover.md "When the primary fails" 1
     run desk docs/failover.md "When the primary fails" 2
-    run desk docs/after-failover.md "Scheduled events" 1
     server=$(<"$folder/primary")
+    sql "$server" 'GRANT SET_ANY_DEFINER ON *.* TO kingbus'
+    run desk docs/after-failover.md "Scheduled events" 1
     install_on "$server"
     copy desk "$server" token ca.pem
     on "$server" install -D -o mysql -m 600 /home/admin/token /etc/mysql/kingbus.token
