@@ -66,14 +66,19 @@ END
     check_failover
 }
 
+is_applying() { [[ "$(on "$1" mysql --vertical --execute='SHOW REPLICA STATUS')" == *'Replica_SQL_Running: Yes'* ]]; }
+
 # check_failover: like check. Kingbus may change the replication of the registered servers.
 check_failover() {
     local server
     goes_on
     replicas=(db5)
     for server in db1 db2 db3; do [ "$server" = "$(<"$folder/primary")" ] || replicas+=("$server"); done
-    # Kingbus may still be making the former primary a replica.
-    for server in "${replicas[@]}"; do has_all "$server"; done
+    # Kingbus may still be making the former primary a replica. Until then, its fence ends every connection.
+    for server in "${replicas[@]}"; do
+        wait_for 60 "$server to replicate" is_applying "$server"
+        has_all "$server"
+    done
     leave_alone "${replicas[@]:1}"
     check
     run_lines desk 'kingbus-ctl servers list'

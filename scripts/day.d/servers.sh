@@ -86,11 +86,9 @@ goes_on() { wait_for 90 "clients to write again" has_told $(($(wc -l <"$folder/t
 
 # has_all MACHINE: waits until a server has all transactions that the primary had when this was called.
 has_all() {
-    local executed question
+    local executed
     executed=$(sql "$(<"$folder/primary")" "SELECT REPLACE(@@GLOBAL.gtid_executed, '\n', '')")
-    question="SELECT WAIT_FOR_EXECUTED_GTID_SET('$executed', 60)"
-    # The fence of a former primary ends all its connections, also one that waits here.
-    [ "$(sql "$1" "$question" || sql "$1" "$question" || sql "$1" "$question")" = 0 ] || fail "$1 does not get everything: $(
+    [ "$(sql "$1" "SELECT WAIT_FOR_EXECUTED_GTID_SET('$executed', 60)")" = 0 ] || fail "$1 does not get everything: $(
         on "$1" mysql --vertical --execute='SHOW REPLICA STATUS' | grep -E 'Running:|_Error:'
     )"
 }
