@@ -17,7 +17,7 @@ extension SchemaStore {
     package func foreignKeys(to map: TableMapEvent, at order: UInt64) -> ForeignKeysToTable {
         var found = ForeignKeysToTable()
         guard !keys.isEmpty else { return found }
-        let today = history?.whereabouts(database: map.database, table: map.table, since: order)
+        let today = history?.locateRows(database: map.database, table: map.table, since: order)
         let name = Name(database: today?.database ?? map.database, table: today?.table ?? map.table)
         found.keys = keys(to: name).map { ($0.child.shown, $0.key) }
         var parents = [name]

@@ -39,7 +39,7 @@ extension SchemaStore {
     fileprivate func match(_ map: inout TableMapEvent, at order: UInt64, _ history: TableHistory) -> Match {
         guard history.hasChanged(database: map.database, table: map.table, since: order) else { return matchToday(&map) }
         do throws(SchemaGap) { try history.complete(&map, at: order) } catch { return .unknown(error) }
-        let today = history.whereabouts(database: map.database, table: map.table, since: order)
+        let today = history.locateRows(database: map.database, table: map.table, since: order)
         guard let database = today.database, let name = today.table else { return .former(nil) }
         return .former(table(Name(database: database, table: name)))
     }

@@ -96,7 +96,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         guard let server = state.settings.failover.openPrimary, let answer = last[server.name] else { return nil }
         return FailoverReport.Primary(
             name: server.name, ageSeconds: Double((NIODeadline.now() - answer.askedAt).nanoseconds) / 1e9,
-            doubt: server.reasonToLeaveAlone(answer.facts) ?? answer.facts.weaknesses.first,
+            lossRisk: server.reasonToLeaveAlone(answer.facts) ?? answer.facts.weaknesses.first,
             unstored: "\(answer.facts.executed.subtracting(state.executed))",
             isWritable: recent[server.name].map { server.reasonNotToWrite($0) == nil } ?? false)
     }
@@ -243,7 +243,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             let cluster = cluster?()
             view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
             view.primaryQuietSeconds = cluster?.quietSeconds(of: primary.name) ?? 0
-            view.doubt = cluster?.doubt(about: primary.name, log: state.executed)
+            view.lossRisk = cluster?.lossRisk(about: primary.name, log: state.executed)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
         }
         view.isPulling = upstream.status.state == .running

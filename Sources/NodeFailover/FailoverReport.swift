@@ -6,11 +6,17 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         /// How old the answer is.
         package var ageSeconds: Double
         /// Why its commits may not have waited for the cluster; nil if there is no reason.
-        package var doubt: String?
+        package var lossRisk: String?
         /// The GTID set that it had executed and the node's log lacks. The log of a follower may only be behind.
         package var unstored: String
         /// Whether the answer is recent, and shows that clients can commit there.
         package var isWritable: Bool
+
+        private enum CodingKeys: String, CodingKey {
+            case name, ageSeconds, unstored, isWritable
+            /// Members of release 0.5.0 read this key.
+            case lossRisk = "doubt"
+        }
     }
 
     /// The names of the servers that give it no sign of life.

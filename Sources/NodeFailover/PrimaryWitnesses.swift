@@ -11,5 +11,5 @@ package protocol PrimaryWitnesses: Sendable {
     /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
     ///
     /// - Parameter log: every committed transaction.
-    func doubt(about primary: String, log: GTIDSet) -> String?
+    func lossRisk(about primary: String, log: GTIDSet) -> String?
 }

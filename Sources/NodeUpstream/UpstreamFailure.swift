@@ -98,12 +98,12 @@ extension UpstreamFailure {
                 hint: "Set the right password with kingbus-ctl upstream set URL --password-file FILE. If the account requires a client"
                     + " certificate, name it in the URL (ssl-cert and ssl-key). \(again)")
         } else {
-            let cure =
+            let remedy =
                 code == .hostBlocked
                 ? "Unblock this node there: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
                 : "Let the account in there."
             self = .refused(
-                .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)", hint: "\(cure) \(again)"
+                .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)", hint: "\(remedy) \(again)"
             )
         }
     }

@@ -60,7 +60,7 @@ struct Undo {
     var logLine: (String) -> Void = { _ in }
     var blockBytes = BlockList.defaultBlockBytes
 
-    /// Threads that work on stretches at the same time.
+    /// Threads that work on work units at the same time.
     var threadCount = max(1, min(maxThreadCount, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
     private static let maxThreadCount = 4
 
@@ -69,7 +69,7 @@ struct Undo {
         // Some obstacles are found only when rows are reversed. So this is done once without an output, by threads that follow the
         // preflight.
         let findings = Findings()
-        let queue = StretchQueue()
+        let queue = WorkQueue()
         var preflight = Preflight(self, hand: queue.add)
         preflight.planner.runs = begunRuns
         for warning in warnings { preflight.planner.verdict.warn(warning) }
@@ -120,7 +120,7 @@ struct Undo {
             verdict.warn("not all rows could be examined: there may be more that cannot be undone")
         }
         findings.report(
-            to: &verdict, after: preflight.planner.runs?.undoneStretchCount ?? 0, hasConditions: !rows.conditions.isEmpty)
+            to: &verdict, after: preflight.planner.runs?.undoneUnitCount ?? 0, hasConditions: !rows.conditions.isEmpty)
         // A row image without the column was refused before.
         if rows.sightings.hasIncompleteRows, verdict.blockerCount == 0, let input = plan.inputs.first {
             verdict.add(
@@ -242,7 +242,7 @@ struct Undo {
         let file = try OutputFile(path: path, mode: OutputFile.mode(replacing: path, inputs: plan.inputs.map(\.path)))
         let keepsLaterRows = plan.keepsLaterRows
         let isShown = showsProgress && (path != nil || !TerminalLine.sharesTerminalWithOutput)
-        let byteCount = plan.stretches.reduce(0) { $0 + UInt64($1.byteCount) }
+        let byteCount = plan.units.reduce(0) { $0 + UInt64($1.byteCount) }
         let meter = isShown ? ProgressMeter("flashback: undoing", of: byteCount) : nil
         defer { meter?.end() }
         switch output {
@@ -262,10 +262,10 @@ struct Undo {
 
     /// Distributes a plan to the outputs of several threads, from the last change to the first.
     private func share<Output: SharedOutput & ~Copyable>(
-        _ plan: Plan, _ meter: ProgressMeter?, _ makeOutput: @escaping @Sendable (StretchQueue) -> Output
+        _ plan: Plan, _ meter: ProgressMeter?, _ makeOutput: @escaping @Sendable (WorkQueue) -> Output
     ) throws(ToolError) {
-        let queue = StretchQueue(meter)
-        for stretch in plan.stretches.reversed() { queue.add(stretch) }
+        let queue = WorkQueue(meter)
+        for unit in plan.units.reversed() { queue.add(unit) }
         try Threads(threadCount, on: queue, options(plan)) { makeOutput(queue) }.finish()
     }
 

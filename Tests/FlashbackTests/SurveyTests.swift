@@ -105,8 +105,8 @@ import TestSupport
         while let header = try cursor.next() {
             guard header.rowsType != nil else { continue }
             let offset = UInt64(cursor.start + 4)
-            let stretch = try #require(plan.stretches.last { $0.blocks[0].offset <= offset })
-            told.append(String(try EventPlace(stretch: stretch, offset: offset).gtid()?.suffix(2) ?? ""))
+            let unit = try #require(plan.units.last { $0.blocks[0].offset <= offset })
+            told.append(String(try EventPlace(unit: unit, offset: offset).gtid()?.suffix(2) ?? ""))
         }
         #expect(told == [":1", ":2", ":2", ":3"])
     }

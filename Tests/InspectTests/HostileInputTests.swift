@@ -8,7 +8,7 @@ import ToolArguments
 
 /// Inputs that servers never write, or very rarely.
 @Suite struct HostileInputTests {
-    @Test("a transaction that is printed in several stretches has one comment line, however long its table's names are", arguments: [1, 4])
+    @Test("a transaction that is printed in several work units has one comment line, however long its table's names are", arguments: [1, 4])
     func longTransaction(threadCount: Int) throws {
         // The TABLE_MAP has more than 64 KiB.
         let columns = (0..<1200).map { "column_\($0)_" + String(repeating: "x", count: 50) }
@@ -77,7 +77,7 @@ import ToolArguments
         for number in 1...40 as ClosedRange<UInt64> {
             file.group(number)
             file.table()
-            // Several stretches.
+            // Several work units.
             file.insert([[UInt8](repeating: 0, count: 200_000), [1]])
             file.commit()
         }
@@ -107,9 +107,9 @@ import ToolArguments
         let submitted = Counter()
         let thread = Thread {
             let pipeline = Pipeline(threadCount: 2, output: ResultFile(descriptor: output)) { Printer(PrintOptions()) }
-            for _ in 0..<Self.stretches {
+            for _ in 0..<Self.units {
                 let work = pipeline.make(in: InspectedFile(path: "f"), isContinued: false)
-                work.addComment(String(repeating: "#", count: Self.stretchBytes))
+                work.addComment(String(repeating: "#", count: Self.unitBytes))
                 pipeline.submit(work)
                 submitted.add()
             }
@@ -120,11 +120,11 @@ import ToolArguments
         // The inspection stops when there is no more memory for output.
         var last = -1
         let deadline = ContinuousClock.now + .seconds(60)
-        while last != submitted.value, last < Self.stretches, ContinuousClock.now < deadline {
+        while last != submitted.value, last < Self.units, ContinuousClock.now < deadline {
             last = submitted.value
             Thread.sleep(forTimeInterval: 1)
         }
-        #expect(submitted.value < Self.stretches / 2)
+        #expect(submitted.value < Self.units / 2)
         var bytes = [UInt8](repeating: 0, count: 1 << 20)
         var total = 0
         while true {
@@ -132,11 +132,11 @@ import ToolArguments
             guard count > 0 else { break }
             total += count
         }
-        #expect(total == Self.stretches * Self.stretchBytes)
+        #expect(total == Self.units * Self.unitBytes)
     }
 
-    private static let stretches = 60
-    private static let stretchBytes = 1 << 20
+    private static let units = 60
+    private static let unitBytes = 1 << 20
 
     /// A counter for two threads.
     private final class Counter: @unchecked Sendable {

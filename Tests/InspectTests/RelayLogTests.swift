@@ -52,7 +52,7 @@ import Testing
         func lines(_ inputs: [String]) throws -> [String] {
             let output = try Inspected(inputs, InspectOptions(print: PrintOptions(format: format), threadCount: 2))
             #expect(output.error == nil)
-            // Each stretch sets the state of the session again.
+            // Each work unit sets the state of the session again.
             return output.lines.filter { line in !["#", "SET ", "/*!80011 SET ", "USE ", "\\C "].contains { line.hasPrefix($0) } }
                 .map { $0.replacing(/"file":"[^"]*","position":\d+/, with: "") }
         }

@@ -95,7 +95,7 @@ import ToolArguments
         #expect(shown.lines.last?.hasPrefix("SET @@SESSION.") == true)
     }
 
-    @Test("a transaction that is printed in several stretches is begun and committed once", arguments: [1, 4], [false, true])
+    @Test("a transaction that is printed in several work units is begun and committed once", arguments: [1, 4], [false, true])
     func longTransaction(threads: Int, isFiltered: Bool) throws {
         var file = ScriptedFile()
         file.group(5)
@@ -110,7 +110,7 @@ import ToolArguments
         for line in ["# transaction 0-1-5", "BEGIN;", "COMMIT;"] { #expect(shown.lines.count { $0 == line } == 1, "\(line)") }
     }
 
-    @Test("the settings of a statement are before it, in whatever stretch it begins", arguments: [1, 4])
+    @Test("the settings of a statement are before it, in whatever work unit it begins", arguments: [1, 4])
     func variables(threads: Int) throws {
         var file = ScriptedFile()
         file.query("BEGIN")

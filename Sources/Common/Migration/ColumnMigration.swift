@@ -26,8 +26,8 @@ struct ColumnMigration {
     private(set) var conversions: [ValueConversion] = []
     /// Why NULL does not last until today; nil if it does.
     private(set) var nullRefusal: MigrationRefusal?
-    /// The refusal for text that may have characters of several bytes; see ``ValueConversion/doubtsText``. Nil if there is no such text.
-    private(set) var textDoubt: MigrationRefusal?
+    /// The refusal for text that may have characters of several bytes; see ``ValueConversion/hasAmbiguousText``. Nil if there is no such text.
+    private(set) var ambiguousTextRefusal: MigrationRefusal?
     /// Why no value lasts until today; nil if some do.
     private var replacement: MigrationRefusal?
     private let lastStatement: LoggedStatement?
@@ -97,7 +97,7 @@ struct ColumnMigration {
         if !type.isSame(as: next) || declared?.isNumbered == true {
             let conversion = ValueConversion(from: type, to: next, declared: declared, statement: statement, isMariaDB: isMariaDB)
             conversions.append(conversion)
-            if conversion.doubtsText { textDoubt = refusal(.oldCharset, of: conversion) }
+            if conversion.hasAmbiguousText { ambiguousTextRefusal = refusal(.oldCharset, of: conversion) }
         }
         type = next
     }

@@ -9,8 +9,8 @@ package final class RowMigrator {
             case refused
             /// A row that is inserted again needs a value in an added column.
             case unfilled
-            /// A refusal, unless another value of the column is ``singleBytes``; see ``ValueConversion/doubtsText``.
-            case doubted
+            /// A refusal, unless another value of the column is ``singleBytes``; see ``ValueConversion/hasAmbiguousText``.
+            case ambiguous
             /// A value shows that the column's charset has single bytes.
             case singleBytes
             /// An old value is not restored, because its column is gone.
@@ -194,11 +194,11 @@ package final class RowMigrator {
         var refusal = migration.nullRefusal
         if !old.isNull {
             try read(old, into: &value)
-            if let doubt = migration.textDoubt, !value.isEmpty {
+            if let refusal = migration.ambiguousTextRefusal, !value.isEmpty {
                 if value.count % 2 == 1 {
-                    note(.singleBytes, column, doubt, row, table)
+                    note(.singleBytes, column, refusal, row, table)
                 } else if isNeeded {
-                    note(.doubted, column, doubt, row, table, shown(old))
+                    note(.ambiguous, column, refusal, row, table, shown(old))
                 }
                 if !isNeeded { return false }
             }

@@ -1,9 +1,9 @@
 extension ValueConversion {
     /// Whether a value that looks like ASCII may be another text in ucs2, utf16 or utf32, because its charset is not known. A value with an even
-    /// number of bytes is in doubt, until one with an odd number shows that the charset has single bytes.
+    /// number of bytes is ambiguous, until one with an odd number shows that the charset has single bytes.
     ///
     /// That also holds if the statement names no charset: it gives the column that of its table, whatever the column had before.
-    var doubtsText: Bool {
+    var hasAmbiguousText: Bool {
         guard source.family == .string, target.family == .string, source.charset == .unknown, target.charset != .binary else {
             return false
         }

@@ -26,7 +26,7 @@ extension QueryEvent {
     public var changedTables: [Name]? {
         let session = textSession
         var parser = TableStatementParser(session.utf8(query), in: session)
-        parser.parse(doubt: nil)
+        parser.parse(unknownReason: nil)
         return parser.changed?.map { Name($0) }
     }
 

@@ -33,8 +33,8 @@ public struct TableHistory: Sendable {
     private(set) var today: [TableName: TableSchema]
     private var foldsTableNames: Bool
     /// Whether nothing has shown yet if the server ignores the letter case of table names.
-    private(set) var doubtsCase = false
-    /// If ``doubtsCase``: the history of a server that ignores letter case. There is at most one, and none while all names are in lowercase.
+    private(set) var mayIgnoreCase = false
+    /// If ``mayIgnoreCase``: the history of a server that ignores letter case. There is at most one, and none while all names are in lowercase.
     private(set) var folded: [TableHistory] = []
     /// Whether ``today`` may have a name in lowercase that has capitals in the log, as in a dump from another server.
     private var mayLackCapitals = false
@@ -71,15 +71,15 @@ public struct TableHistory: Sendable {
         lives.awaitsAllRows = expectsCopies
         guard ignoresCase == nil else { return }
         // Two tables whose names differ only in letter case show that it matters.
-        doubtsCase = Set(self.today.keys.map(\.folded)).count == self.today.count
-        mayLackCapitals = doubtsCase
-        if doubtsCase, self.today.keys.contains(where: { $0 != $0.folded }) { folded = [folding] }
+        mayIgnoreCase = Set(self.today.keys.map(\.folded)).count == self.today.count
+        mayLackCapitals = mayIgnoreCase
+        if mayIgnoreCase, self.today.keys.contains(where: { $0 != $0.folded }) { folded = [folding] }
     }
 
     /// The same history for a server that ignores letter case. All names in its statements must be in lowercase.
     private var folding: TableHistory {
         var history = self
-        (history.foldsTableNames, history.doubtsCase) = (true, false)
+        (history.foldsTableNames, history.mayIgnoreCase) = (true, false)
         history.today = Dictionary(today.map { ($0.key.folded, $0.value) }) { $1 }
         return history
     }
@@ -92,8 +92,8 @@ public struct TableHistory: Sendable {
     ///   - place: Where to find the statement in the binlog: file, byte, GTID.
     public mutating func add(_ statement: TableStatement, at order: UInt64, place: String) {
         guard !isFull else { return }
-        if doubtsCase, statement.showsThatCaseMatters { (doubtsCase, folded) = (false, []) }
-        if doubtsCase, folded.isEmpty, statement.actions.contains(where: { $0 != $0.folded }) { folded = [folding] }
+        if mayIgnoreCase, statement.showsThatCaseMatters { (mayIgnoreCase, folded) = (false, []) }
+        if mayIgnoreCase, folded.isEmpty, statement.actions.contains(where: { $0 != $0.folded }) { folded = [folding] }
         for index in folded.indices { folded[index].add(statement, at: order, place: place) }
         let order = max(order, statements.last?.order ?? 0)
         statements.append(LoggedStatement(order: order, place: place, excerpt: statement.excerpt, clock: statement.clock))

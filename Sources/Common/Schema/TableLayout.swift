@@ -231,9 +231,9 @@ struct TableLayout: Hashable, Sendable {
         for index in columns.indices where !columns[index].isNeverText {
             if var definition = columns[index].definition {
                 // If the same statement also defines a TEXT or BLOB column, servers may choose a shorter type for it.
-                let isDoubtful = definition.capacity != nil && columns[index].redefined == statement
-                guard definition.holdsText || isDoubtful else { continue }
-                let isKnown = definition.convert(to: charset) && !definition.isUnsettled && !isDoubtful
+                let isAmbiguous = definition.capacity != nil && columns[index].redefined == statement
+                guard definition.holdsText || isAmbiguous else { continue }
+                let isKnown = definition.convert(to: charset) && !definition.isUnsettled && !isAmbiguous
                 columns[index].definition = isKnown ? definition : nil
             }
             stages?.append(.converted(charset), by: statement, to: columns[index])

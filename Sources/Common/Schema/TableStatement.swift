@@ -101,19 +101,19 @@ public struct TableStatement: Hashable, Sendable {
         {
             return nil
         }
-        var doubt: String?
-        if !query.isComplete { doubt = "only the beginning of the statement is known" }
-        if query.errorCode != 0 { doubt = "the statement ended with error \(query.errorCode)" }
-        self.init(query.query, in: Session(query, isMariaDB: isMariaDB), doubt: doubt)
+        var unknownReason: String?
+        if !query.isComplete { unknownReason = "only the beginning of the statement is known" }
+        if query.errorCode != 0 { unknownReason = "the statement ended with error \(query.errorCode)" }
+        self.init(query.query, in: Session(query, isMariaDB: isMariaDB), unknownReason: unknownReason)
     }
 
-    /// - Parameter doubt: Why it is not known what the statement did to the tables that it names; nil if its text shows it.
-    init?(_ text: RawSpan, in session: Session, doubt: String? = nil) {
+    /// - Parameter unknownReason: Why it is not known what the statement did to the tables that it names; nil if its text shows it.
+    init?(_ text: RawSpan, in session: Session, unknownReason: String? = nil) {
         guard Self.mayConcernTables(text) else { return nil }
         let isTooLong = text.byteCount > SQLLimits.maxStatementBytes
         let bytes = session.utf8(text.extracting(0..<min(text.byteCount, SQLLimits.maxStatementBytes)))
         var parser = TableStatementParser(bytes, in: session)
-        parser.parse(doubt: isTooLong ? "the statement is longer than \(SQLLimits.maxStatementBytes >> 20) MiB" : doubt)
+        parser.parse(unknownReason: isTooLong ? "the statement is longer than \(SQLLimits.maxStatementBytes >> 20) MiB" : unknownReason)
         guard !parser.actions.isEmpty else { return nil }
         actions = parser.actions
         threadID = session.threadID

@@ -34,18 +34,18 @@ struct TableStatementParser {
         return parser.actions
     }
 
-    /// - Parameter doubt: A reason, outside of its text, why it is not known what the statement did; nil if there is none.
-    mutating func parse(doubt: String?) {
-        var doubt = doubt
+    /// - Parameter unknownReason: A reason, outside of its text, why it is not known what the statement did; nil if there is none.
+    mutating func parse(unknownReason: String?) {
+        var unknownReason = unknownReason
         do throws(SQLError) {
             try reader.advance()
             try statement()
-            if let part = reader.unknownPart { doubt = doubt ?? DefinitionReader.notUnderstood(part) }
+            if let part = reader.unknownPart { unknownReason = unknownReason ?? DefinitionReader.notUnderstood(part) }
         } catch {
-            doubt = doubt ?? error.message
+            unknownReason = unknownReason ?? error.message
             if changed == [] { others = nil }
         }
-        if let doubt { actions = defined.map { .unknown($0, doubt) } }
+        if let unknownReason { actions = defined.map { .unknown($0, unknownReason) } }
     }
 
     // MARK: - Statements

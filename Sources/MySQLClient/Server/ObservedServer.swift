@@ -3,7 +3,7 @@ import Common
 /// The state of a MySQL server, as the server reports it. ``Requirement/all`` judges it.
 ///
 ///     let facts = try ObservedServer(of: connection)
-///     for finding in facts.findings(for: .primary) { print(finding.problem, finding.cure.hint(at: "db1")) }
+///     for finding in facts.findings(for: .primary) { print(finding.problem, finding.remedy.hint(at: "db1")) }
 package struct ObservedServer: Hashable, Sendable {
     package var version = ""
     package var serverUUID = ""

@@ -20,16 +20,16 @@ extension Requirement {
     private static let identity: [Requirement] = [
         variable("version", "MySQL 5.6.5 or newer", [.upstream: .obstacle], "Kingbus needs a MySQL server with GTIDs.") { version, facts in
             let release = ServerVersion(parsing: version)
-            if facts.isKingbus { return Cure(remark: "This is a node of a Kingbus cluster. Name a MySQL server.") }
-            if release.isMariaDB { return Cure(remark: "The GTIDs of MariaDB are different. Use a MySQL server.") }
-            return release < ServerVersion(5, 6, 5) ? Cure(remark: "MySQL has them since 5.6.5. Use a newer server.") : nil
+            if facts.isKingbus { return Remedy(remark: "This is a node of a Kingbus cluster. Name a MySQL server.") }
+            if release.isMariaDB { return Remedy(remark: "The GTIDs of MariaDB are different. Use a MySQL server.") }
+            return release < ServerVersion(5, 6, 5) ? Remedy(remark: "MySQL has them since 5.6.5. Use a newer server.") : nil
         },
         Requirement(
             name: "version for failover", wanted: "MySQL 8.0.26 or newer", levels: obstacleForRegistered,
             meaning: "Kingbus cannot open and close an older server.", reads: []
         ) { facts in
             guard let version = facts["version"], ServerVersion(parsing: version) < ServerVersion(8, 0, 26) else { return [] }
-            return [Finding("version", is: version, Cure(remark: "Use MySQL 8.0.26 or newer."))]
+            return [Finding("version", is: version, Remedy(remark: "Use MySQL 8.0.26 or newer."))]
         },
         variable(
             "server_id", "not 0, and different on each server", obstacleForAll,
@@ -40,23 +40,23 @@ extension Requirement {
         variable("gtid_mode", "ON", obstacleForAll, "Kingbus identifies transactions by their GTIDs.") { mode, facts in
             guard mode != "ON" else { return nil }
             guard facts.release >= ServerVersion(5, 7, 6) else {
-                return Cure(
+                return Remedy(
                     remark: "Set gtid_mode=ON, enforce_gtid_consistency=ON and log_slave_updates=ON in my.cnf, and restart the server.")
             }
             // The server accepts only one step at a time.
-            var cure = facts.setting(
+            var remedy = facts.setting(
                 "gtid_mode", toEach: Array(["OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"].drop { $0 != mode }.dropFirst()))
-            cure.remark =
+            remedy.remark =
                 "All replicas need the same steps. Before the last one, wait until they have caught up, and until SHOW STATUS LIKE "
                 + "'Ongoing_anonymous_transaction_count' shows 0."
-            return cure
+            return remedy
         },
         variable(
             "group_replication_group_name", "empty", obstacleForRegistered,
             "Group Replication chooses its own primary. With Kingbus, two servers would accept writes."
         ) { name, _ in
             name.isEmpty
-                ? nil : Cure(remark: "Do not register the members of a group. Kingbus can read from them with kingbus-ctl upstream set.")
+                ? nil : Remedy(remark: "Do not register the members of a group. Kingbus can read from them with kingbus-ctl upstream set.")
         },
     ]
 
@@ -70,7 +70,7 @@ extension Requirement {
 
     private static let binlog: [Requirement] = [
         variable("log_bin", "ON", obstacleForSources, "The server writes no binary log, so there is nothing to read.") { value, _ in
-            value == "ON" ? nil : Cure(option: .write("log_bin=binlog"))
+            value == "ON" ? nil : Remedy(option: .write("log_bin=binlog"))
         },
         variable(
             "log_replica_updates", is: "ON", isDynamic: false, [.upstream: .advice, .primary: .obstacle],
@@ -82,7 +82,7 @@ extension Requirement {
         Requirement(
             name: "binlog_do_db, binlog_ignore_db", wanted: "not set", levels: [.upstream: .warning, .primary: .obstacle],
             meaning: "Changes of the other databases are in no binary log, so only this server has them.", reads: []
-        ) { facts in facts.binlogFilters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Cure(option: .remove($0.key))) } },
+        ) { facts in facts.binlogFilters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Remedy(option: .remove($0.key))) } },
         variable(
             "binlog_error_action", is: "ABORT_SERVER", [.upstream: .warning, .primary: .warning],
             "After a failed write, the server goes on without a binary log, and its commits do not wait for Kingbus."),
@@ -106,7 +106,7 @@ extension Requirement {
         variable(
             "binlog_encryption", "OFF", [.primary: .advice],
             "kingbus-ctl servers trim cannot read the files, so a former primary that has changed a table needs a new copy of the data."
-        ) { value, _ in value == "OFF" ? nil : Cure() },
+        ) { value, _ in value == "OFF" ? nil : Remedy() },
         Requirement(
             name: "binlog retention hours", wanted: "168, on RDS and Aurora", levels: [.upstream: .advice],
             meaning: "RDS and Aurora remove binary logs by this setting, which Kingbus does not check.",
@@ -114,7 +114,7 @@ extension Requirement {
         ) { facts in
             let remark =
                 "Set it with CALL mysql.rds_set_configuration('binlog retention hours', 168). Kingbus was not tried with these services."
-            return facts.isRDS ? [Finding("binlog retention hours", "it runs on RDS or Aurora", Cure(remark: remark))] : []
+            return facts.isRDS ? [Finding("binlog retention hours", "it runs on RDS or Aurora", Remedy(remark: remark))] : []
         },
         variable("binlog_expire_logs_seconds", "0, or at least 3 days", [.upstream: .advice], expiry) { value, facts in
             !facts.isRDS && (1..<minExpiryDays * daySeconds).contains(UInt64(value) ?? 0)
@@ -156,7 +156,7 @@ extension Requirement {
             (facts.channel?.filters ?? [:]).sorted { $0.key < $1.key }.map { name, value in
                 // A filter can come from a statement or from my.cnf, and the server does not report which.
                 let statements = ["STOP REPLICA", "CHANGE REPLICATION FILTER \(name.uppercased()) = ()", "START REPLICA"]
-                return Finding(name, is: value, Cure(statements, option: .remove(name), needsCopy: true))
+                return Finding(name, is: value, Remedy(statements, option: .remove(name), needsCopy: true))
             }
         },
         channel("IGNORE_SERVER_IDS", "()", changesRows, "The server leaves out the transactions of these servers.") {
@@ -176,7 +176,7 @@ extension Requirement {
                 let name = "'\(channel.name.replacing("\\", with: "\\\\").replacing("'", with: "''"))'"
                 return Finding(
                     "channels", "it also replicates on the channel \(name)",
-                    Cure(["STOP REPLICA FOR CHANNEL \(name)", "RESET REPLICA ALL FOR CHANNEL \(name)"]))
+                    Remedy(["STOP REPLICA FOR CHANNEL \(name)", "RESET REPLICA ALL FOR CHANNEL \(name)"]))
             }
         },
         Requirement(
@@ -188,7 +188,7 @@ extension Requirement {
         },
         variable(
             "replica_skip_errors", "OFF", changesRows, "The server goes on after a change that it could not apply, so its rows can differ."
-        ) { value, facts in value == "OFF" || value.isEmpty ? nil : Cure(option: .remove(facts.name(of: "replica_skip_errors"))) },
+        ) { value, facts in value == "OFF" || value.isEmpty ? nil : Remedy(option: .remove(facts.name(of: "replica_skip_errors"))) },
         variable("replica_exec_mode", is: "STRICT", changesRows, "The server ignores missing and duplicate rows, so its rows can differ."),
         variable(
             "replica_type_conversions", "without ALL_LOSSY", [.replica: .warning, .primary: .warning],
@@ -212,7 +212,7 @@ extension Requirement {
         Requirement(name: name, wanted: wanted, levels: levels, meaning: meaning, reads: []) { facts in
             let statements =
                 ["STOP REPLICA", "CHANGE REPLICATION SOURCE TO \(name) = \(wanted)"] + (facts.isReplicating ? ["START REPLICA"] : [])
-            return facts.channel.flatMap(wrongValue).map { [Finding(name, is: $0, Cure(statements))] } ?? []
+            return facts.channel.flatMap(wrongValue).map { [Finding(name, is: $0, Remedy(statements))] } ?? []
         }
     }
 
@@ -225,7 +225,7 @@ extension Requirement {
         ) { facts in
             guard facts[semiSyncSwitch] == nil, facts["version"] != nil else { return [] }
             let file = facts.release >= ServerVersion(8, 0, 26) ? "semisync_source.so" : "semisync_master.so"
-            return [Finding("semi-sync", "semi-synchronous replication is missing", Cure(option: .write("plugin_load_add=\(file)")))]
+            return [Finding("semi-sync", "semi-synchronous replication is missing", Remedy(option: .write("plugin_load_add=\(file)")))]
         },
         semiSync("timeout", "4294967295", "After this time without an acknowledgement, the server reports commits that only it has."),
         semiSync("wait_no_replica", "ON", "While Kingbus is not connected, the server reports commits that only it has."),
@@ -243,7 +243,7 @@ extension Requirement {
         ) { facts in
             guard facts.name(of: semiSyncSwitch) != semiSyncSwitch, facts.release >= ServerVersion(8, 0, 26) else { return [] }
             let remark = "To replace it, first uninstall it and remove its settings. With both plugins, MySQL loads neither."
-            return [Finding("semi-sync plugin", "it has semisync_master.so", Cure(remark: remark))]
+            return [Finding("semi-sync plugin", "it has semisync_master.so", Remedy(remark: remark))]
         },
         variable(
             semiSyncSwitch, "ON", [.upstream: .advice],
@@ -251,11 +251,11 @@ extension Requirement {
                 + "First upgrade all its nodes to 0.3.0 or newer."
         ) { _, facts in
             guard let settings = facts.semiSync, !settings.isEnabled else { return nil }
-            var cure = facts.setting(semiSyncSwitch, to: "ON")
+            var remedy = facts.setting(semiSyncSwitch, to: "ON")
             // sync_binlog has a row of its own.
             let weaknesses = settings.weaknesses.filter { $0.name != "sync_binlog" }
-            cure.statements.insert(contentsOf: weaknesses.flatMap { facts.setting($0.name, to: $0.rightValue).statements }, at: 0)
-            return cure
+            remedy.statements.insert(contentsOf: weaknesses.flatMap { facts.setting($0.name, to: $0.rightValue).statements }, at: 0)
+            return remedy
         },
         Requirement(
             name: "semi-sync replicas", wanted: "only Kingbus", levels: [.upstream: .advice],
@@ -263,7 +263,7 @@ extension Requirement {
         ) { facts in
             guard let settings = facts.semiSync, settings.isEnabled, facts.semiSyncReplicas > settings.awaitedReplicas else { return [] }
             let problem = "\(facts.semiSyncReplicas) are connected, and a commit waits for \(settings.awaitedReplicas) of them"
-            return [Finding("semi-sync replicas", problem, Cure(remark: "Switch semi-synchronous replication off on the others."))]
+            return [Finding("semi-sync replicas", problem, Remedy(remark: "Switch semi-synchronous replication off on the others."))]
         },
     ]
 
@@ -284,7 +284,7 @@ extension Requirement {
         variable(
             "persisted_globals_load", "ON", [.primary: .obstacle],
             "The server ignores SET PERSIST, so a former primary would start writable, and its commits would not wait for Kingbus."
-        ) { value, _ in value == "ON" ? nil : Cure(option: .remove("persisted_globals_load")) },
+        ) { value, _ in value == "ON" ? nil : Remedy(option: .remove("persisted_globals_load")) },
         Requirement(
             name: "super_read_only", wanted: "saved as ON, and read_only not saved as OFF",
             levels: [.registered: .restored, .primary: .restored],
@@ -292,18 +292,18 @@ extension Requirement {
         ) { facts in
             // MySQL applies saved values in the order in which they were saved, and read_only=OFF also ends super_read_only.
             guard let saved = facts.persisted, saved["super_read_only"] != "ON" || saved["read_only"] == "OFF" else { return [] }
-            return [Finding("super_read_only", "it could accept writes after its next start", Cure(readOnlyStart))]
+            return [Finding("super_read_only", "it could accept writes after its next start", Remedy(readOnlyStart))]
         },
         variable(
             "init_file", "not set", [.primary: .advice], "Kingbus cannot see whether the file makes the server writable or changes rows."
         ) {
-            value, _ in value.isEmpty ? nil : Cure()
+            value, _ in value.isEmpty ? nil : Remedy()
         },
         variable("performance_schema", "ON", [.primary: .advice], shutdownLog) { value, _ in
-            value == "ON" ? nil : Cure(option: .write("performance_schema=ON"))
+            value == "ON" ? nil : Remedy(option: .write("performance_schema=ON"))
         },
         variable("log_error_verbosity", atLeast: 2, better: 2, [.primary: .advice], shutdownLog),
-        variable("log_error", "a file", [.primary: .advice], shutdownLog) { value, _ in value == "stderr" ? Cure() : nil },
+        variable("log_error", "a file", [.primary: .advice], shutdownLog) { value, _ in value == "stderr" ? Remedy() : nil },
     ]
 
     private static let shutdownLog =
@@ -339,7 +339,7 @@ extension Requirement {
         variable(
             "default_password_lifetime", "0", [.upstream: .advice, .primary: .advice], "The password of Kingbus's user may expire."
         ) { value, facts in
-            value == "0" ? nil : Cure(["ALTER USER \(facts.grants?.account ?? "kingbus") PASSWORD EXPIRE NEVER"], isForPrimary: true)
+            value == "0" ? nil : Remedy(["ALTER USER \(facts.grants?.account ?? "kingbus") PASSWORD EXPIRE NEVER"], isForPrimary: true)
         },
     ]
 
@@ -362,8 +362,8 @@ extension Requirement {
             meaning: shutdownLog, reads: []
         ) { facts in
             guard let grants = facts.grants, !grants.has("SELECT", database: "performance_schema", table: "error_log") else { return [] }
-            let cure = Cure(["GRANT SELECT ON performance_schema.* TO \(grants.account)"], isForPrimary: true)
-            return [Finding("privileges", "its user may not read performance_schema", cure)]
+            let remedy = Remedy(["GRANT SELECT ON performance_schema.* TO \(grants.account)"], isForPrimary: true)
+            return [Finding("privileges", "its user may not read performance_schema", remedy)]
         },
         privileges(
             "privileges to undo", ["SELECT", "INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "TRIGGER", "EVENT"], [.primary: .advice],
@@ -382,7 +382,7 @@ extension ObservedServer {
     fileprivate var isRDS: Bool { self["aurora_version"] != nil || self["basedir"]?.hasPrefix("/rdsdbbin/") == true }
 
     /// How to give it a `server_id` of its own. After a new start, its replication asks for the transactions that it has skipped.
-    package var newServerID: Cure { settingForApplier("server_id", to: "\(unusedServerID)") }
+    package var newServerID: Remedy { settingForApplier("server_id", to: "\(unusedServerID)") }
 
     /// A `server_id` that hardly any other server has. It comes from the `server_uuid`, so a hint stays the same.
     package var unusedServerID: UInt32 {

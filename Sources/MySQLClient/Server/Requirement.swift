@@ -58,28 +58,28 @@ package struct Finding: Hashable, Sendable {
     package var value: String?
     /// What is wrong, as a clause: "sync_binlog is 0".
     package var problem: String
-    package var cure: Cure
+    package var remedy: Remedy
     /// ``Requirement/name``.
     package var requirement = ""
     package var levels: [Requirement.Role: Requirement.Level] = [:]
     /// What can happen, as sentences.
     package var meaning = ""
 
-    package init(_ name: String, _ problem: String, _ cure: Cure) {
+    package init(_ name: String, _ problem: String, _ remedy: Remedy) {
         self.name = name
         self.problem = problem
-        self.cure = cure
+        self.remedy = remedy
     }
 
     /// A variable or an option has the wrong value.
-    package init(_ name: String, is value: String, _ cure: Cure) {
-        self.init(name, "\(name) is \(value.isEmpty ? "empty" : value)", cure)
+    package init(_ name: String, is value: String, _ remedy: Remedy) {
+        self.init(name, "\(name) is \(value.isEmpty ? "empty" : value)", remedy)
         self.value = value
     }
 }
 
 /// What a person can do about a ``Finding``, in the order of the properties.
-package struct Cure: Hashable, Sendable {
+package struct Remedy: Hashable, Sendable {
     /// A change of the server's my.cnf, which needs a restart.
     package enum Option: Hashable, Sendable {
         /// A line such as `log_bin=binlog`.
@@ -132,12 +132,12 @@ extension [Finding] {
 
     /// The steps that correct all of them. A new copy of the data comes last, and only once.
     ///
-    /// - Parameter server: see ``Cure/hint(at:)``.
+    /// - Parameter server: see ``Remedy/hint(at:)``.
     package func hint(at server: String?) -> String {
-        var cures = map(\.cure)
-        for index in cures.indices { cures[index].needsCopy = false }
-        if contains(where: \.cure.needsCopy) { cures.append(Cure(needsCopy: true)) }
-        return cures.map { $0.hint(at: server) }.filter { !$0.isEmpty }.joined(separator: " ")
+        var remedies = map(\.remedy)
+        for index in remedies.indices { remedies[index].needsCopy = false }
+        if contains(where: \.remedy.needsCopy) { remedies.append(Remedy(needsCopy: true)) }
+        return remedies.map { $0.hint(at: server) }.filter { !$0.isEmpty }.joined(separator: " ")
     }
 }
 
@@ -150,7 +150,7 @@ extension Requirement {
     static func variable(_ name: String, is wanted: String, isDynamic: Bool = true, _ levels: [Role: Level], _ meaning: String) -> Self {
         variable(name, wanted, levels, meaning) { value, facts in
             guard value.uppercased() != wanted.uppercased() else { return nil }
-            return isDynamic ? facts.setting(name, to: wanted) : Cure(option: .write("\(facts.name(of: name))=\(wanted)"))
+            return isDynamic ? facts.setting(name, to: wanted) : Remedy(option: .write("\(facts.name(of: name))=\(wanted)"))
         }
     }
 
@@ -162,15 +162,15 @@ extension Requirement {
     }
 
     /// - Parameters:
-    ///   - others: more variables that `cure` reads.
-    ///   - cure: gets the variable's value; returns nil if that is right.
+    ///   - others: more variables that `remedy` reads.
+    ///   - remedy: gets the variable's value; returns nil if that is right.
     static func variable(
         _ name: String, _ wanted: String, _ levels: [Role: Level], _ meaning: String, reads others: [String] = [],
-        cure: @escaping @Sendable (String, ObservedServer) -> Cure?
+        remedy: @escaping @Sendable (String, ObservedServer) -> Remedy?
     ) -> Self {
         Self(name: name, wanted: wanted, levels: levels, meaning: meaning, reads: [name] + others) { facts in
-            guard let value = facts[name], let cure = cure(value, facts) else { return [] }
-            return [Finding(facts.name(of: name), is: value, cure)]
+            guard let value = facts[name], let remedy = remedy(value, facts) else { return [] }
+            return [Finding(facts.name(of: name), is: value, remedy)]
         }
     }
 
@@ -186,27 +186,27 @@ extension Requirement {
             let wanted = wanted.filter { $0 != "REPLICATION CLIENT" || !grants.has("SUPER") }
             let missing = wanted.filter { !grants.has($0) }.joined(separator: ", ")
             return grants.statement(for: wanted).map {
-                [Finding("privileges", "its user lacks \(missing)", Cure([$0], isForPrimary: true))]
+                [Finding("privileges", "its user lacks \(missing)", Remedy([$0], isForPrimary: true))]
             } ?? []
         }
     }
 }
 
 extension ObservedServer {
-    /// The cure that gives a variable a value, also after the next start.
-    func setting(_ variable: String, to values: String...) -> Cure { setting(variable, toEach: values) }
+    /// The remedy that gives a variable a value, also after the next start.
+    func setting(_ variable: String, to values: String...) -> Remedy { setting(variable, toEach: values) }
 
     /// The same for a variable that MySQL refuses to change during replication, or that takes effect only when replication starts.
-    func settingForApplier(_ variable: String, to value: String) -> Cure {
-        var cure = setting(variable, to: value)
+    func settingForApplier(_ variable: String, to value: String) -> Remedy {
+        var remedy = setting(variable, to: value)
         let replica = ReplicationWords(of: release).replica
-        if isReplicating { cure.statements = ["STOP \(replica)"] + cure.statements + ["START \(replica)"] }
-        return cure
+        if isReplicating { remedy.statements = ["STOP \(replica)"] + remedy.statements + ["START \(replica)"] }
+        return remedy
     }
 
-    func setting(_ variable: String, toEach values: [String]) -> Cure {
+    func setting(_ variable: String, toEach values: [String]) -> Remedy {
         let canPersist = release >= ServerVersion(8, 0, 11)
-        return Cure(
+        return Remedy(
             values.map { "SET \(canPersist ? "PERSIST" : "GLOBAL") \(name(of: variable)) = \($0)" },
             remark: canPersist ? nil : "Also change it in my.cnf, or the next restart undoes it.")
     }

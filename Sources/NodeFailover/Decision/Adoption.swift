@@ -17,7 +17,7 @@ package struct Adoption: Sendable {
         /// With the reason, as a clause.
         case unsuitable(String)
         /// The old primary may have reported commits that neither the cluster nor this server has. With the reason, as a clause.
-        case doubt(String)
+        case lossRisk(String)
         /// A leader of release 0.4.0 would open another server beside this one.
         case membersTooOld
     }
@@ -25,7 +25,7 @@ package struct Adoption: Sendable {
     private let name: String
     private let epoch: UInt64
     private let executed: GTIDSet
-    private let doubt: String?
+    private let lossRisk: String?
 
     package init(of server: RegisteredServer, _ view: FailoverDecision.View) throws(Refusal) {
         guard view.featureLevel >= .five else { throw .membersTooOld }
@@ -37,12 +37,12 @@ package struct Adoption: Sendable {
         guard decision.isPromotedByHand(server.name) else { throw .notPromoted }
         guard view.required.isSubset(of: facts.executed) else { throw .lacks(view.required.subtracting(facts.executed)) }
         if let reason = decision.reasonNotToChoose(server, isNamed: true) { throw .unsuitable(reason) }
-        if let reason = view.doubt, let primary = view.settings.openPrimary {
+        if let reason = view.lossRisk, let primary = view.settings.openPrimary {
             guard let old = decision.observed(primary.name), old.isReadOnly, old.executed.isSubset(of: facts.executed) else {
-                throw .doubt(reason)
+                throw .lossRisk(reason)
             }
         }
-        (name, epoch, executed, doubt) = (server.name, view.settings.primary?.epoch ?? 0, facts.executed, view.doubt)
+        (name, epoch, executed, lossRisk) = (server.name, view.settings.primary?.epoch ?? 0, facts.executed, view.lossRisk)
     }
 
     /// - Parameters:
@@ -53,6 +53,6 @@ package struct Adoption: Sendable {
     package func apply(to settings: inout ClusterSettings, required: GTIDSet, at now: UInt64) -> Bool {
         let old = settings.failover.openPrimary?.name
         guard required.isSubset(of: executed), settings.adoptPrimary(name, of: epoch, at: now) else { return false }
-        return old.map { settings.setStanding(.left, of: $0, reason: doubt ?? "") } ?? true
+        return old.map { settings.setStanding(.left, of: $0, reason: lossRisk ?? "") } ?? true
     }
 }

@@ -32,10 +32,10 @@ extension FailoverDecision {
     }
 
     /// The next step for the events of a primary that accepts writes; nil if there is nothing to do.
-    func tendEvents() -> Action? {
+    func reconcileEvents() -> Action? {
         if let action = rememberEvents() { return action }
         // Without a connection, each attempt would leave a session that waits for its ACK.
-        guard view.settings.policy.enablesEvents, view.isPulling, !view.areEventsResting, let name = view.settings.openPrimary?.name,
+        guard view.settings.policy.enablesEvents, view.isPulling, !view.areEventsBackingOff, let name = view.settings.openPrimary?.name,
             facts[name]?.isReadOnly == false, view.running[name] == nil
         else { return nil }
         let known = Set(view.settings.scheduledEvents.names)

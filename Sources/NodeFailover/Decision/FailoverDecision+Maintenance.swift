@@ -37,8 +37,8 @@ extension FailoverDecision {
     /// What is left of a change during the maintenance: the former primary returns, and events are enabled. Nil if there is nothing to do.
     private func finishChange(to primary: PrimaryStep, during maintenance: Maintenance) -> Action? {
         guard maintenance.since <= primary.since else { return nil }
-        if let former = view.settings[primary.former], former.standing != .member, let action = tendOthers() { return action }
-        return view.now < primary.since + Self.eventSeconds ? tendEvents() : nil
+        if let former = view.settings[primary.former], former.standing != .member, let action = reconcileReplicas() { return action }
+        return view.now < primary.since + Self.eventSeconds ? reconcileEvents() : nil
     }
 
     /// Holding changes nothing at a server. Without it, a filter that is removed before the maintenance ends would never be noticed.

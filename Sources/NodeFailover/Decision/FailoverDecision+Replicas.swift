@@ -9,14 +9,14 @@ import NodeUpstream
 /// cause is gone by then.
 extension FailoverDecision {
     /// The next step for one of these servers; nil if there is nothing to do.
-    func tendOthers() -> Action? {
+    func reconcileReplicas() -> Action? {
         for server in view.settings.servers where server.name != present && view.running[server.name] == nil {
             guard let facts = facts[server.name], mayTend(server.name) else { continue }
             // While there is no primary, hold nothing: this server may have to become the primary again.
             if let reason = view.evidence[server.name]?.reasonToHold, view.settings.openPrimary != nil {
                 return hold(server, facts, reason)
             }
-            guard !view.resting.contains(server.name) else { continue }
+            guard !view.backingOff.contains(server.name) else { continue }
             if let action = server.standing == .member ? keep(server, facts) : bringBack(server, facts) { return action }
         }
         return fenceFormerPrimary
@@ -25,7 +25,7 @@ extension FailoverDecision {
     /// The next step that closes a former primary; nil if none is open. Maintenance does not stop this: its clients would wait forever.
     var fenceFormerPrimary: Action? {
         for server in view.settings.servers where server.name != present && [.left, .fenced].contains(server.standing) {
-            guard view.running[server.name] == nil, !view.resting.contains(server.name), let facts = observed(server.name), facts.isOpen
+            guard view.running[server.name] == nil, !view.backingOff.contains(server.name), let facts = observed(server.name), facts.isOpen
             else { continue }
             return bringBack(server, facts)
         }
@@ -46,12 +46,12 @@ extension FailoverDecision {
 
     /// Proves that no client can miss these transactions, or holds the server.
     ///
-    /// - Parameter doubt: see ``SurplusExamination/reasonToKeep(doubt:)``.
+    /// - Parameter unprovedReason: see ``SurplusExamination/reasonToKeep(unprovedReason:)``.
     /// - Returns: nil if it is proved.
-    private func prove(_ surplus: GTIDSet, at server: RegisteredServer, doubt: String?) -> Action? {
+    private func prove(_ surplus: GTIDSet, at server: RegisteredServer, unprovedReason: String?) -> Action? {
         let own = surplus.committed(at: "\(SurplusUndoing.ownSource)")
         let unproved = surplus.subtracting(own).subtracting(view.evidence[server.name]?.expendable ?? GTIDSet())
-        return unproved.isEmpty ? nil : .perform(.examine(unproved, doubt: doubt), on: server.name)
+        return unproved.isEmpty ? nil : .perform(.examine(unproved, unprovedReason: unprovedReason), on: server.name)
     }
 
     /// No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
@@ -65,7 +65,7 @@ extension FailoverDecision {
 
     func keep(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         if let gap = view.progress[server.name]?.gap, !gap.isEmpty {
-            let copy = Cure(needsCopy: true).hint(at: server.name)
+            let copy = Remedy(needsCopy: true).hint(at: server.name)
             return hold(server, facts, "it has skipped transactions, and applied later ones: \(gap.brief). \(copy)")
         }
         if server.priority > 0, case let filters = facts.filters, !filters.isEmpty {
@@ -76,7 +76,7 @@ extension FailoverDecision {
             case let errant = facts.executed.subtracting(view.log).subtracting(primary.executed), !errant.isEmpty
         {
             // FLUSH PRIVILEGES, for example, gets a GTID in spite of super_read_only.
-            return prove(errant, at: server, doubt: "somebody has written to this replica") ?? giveAway(errant, of: server)
+            return prove(errant, at: server, unprovedReason: "somebody has written to this replica") ?? giveAway(errant, of: server)
         }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
         return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil
@@ -102,7 +102,7 @@ extension FailoverDecision {
             if facts.isOpen { return next(.fenced) }
             if !surplus.isEmpty {
                 let shutdown = facts.hasReportedWithoutACK ? "it was shut down while commits waited, or they have stopped waiting" : nil
-                return undo(ifProved: prove(surplus, at: server, doubt: server.reason.isEmpty ? shutdown : server.reason))
+                return undo(ifProved: prove(surplus, at: server, unprovedReason: server.reason.isEmpty ? shutdown : server.reason))
             }
             // The surplus was removed from its binary log before the server started.
             if !undone.isEmpty { return next(.undone) }
@@ -110,7 +110,7 @@ extension FailoverDecision {
             if facts.isOpen { return .perform(.fence, on: server.name) }
             if !surplus.isEmpty {
                 let isAccepted = !server.reason.isEmpty
-                return undo(ifProved: isAccepted ? nil : prove(surplus, at: server, doubt: "Kingbus has not seen their commits wait"))
+                return undo(ifProved: isAccepted ? nil : prove(surplus, at: server, unprovedReason: "Kingbus has not seen their commits wait"))
             }
         case .undoing:
             if let done = view.evidence[server.name]?.undone {
@@ -129,14 +129,14 @@ extension FailoverDecision {
         guard unused.isEmpty else { return giveAway(unused, of: server) }
         let lost = lostTransactions(of: server, facts)
         guard lost.isEmpty || facts.canGetBack && lost.isSubset(of: view.required) else {
-            let copy = Cure(needsCopy: true).hint(at: server.name)
+            let copy = Remedy(needsCopy: true).hint(at: server.name)
             return hold(server, facts, "it has lost transactions that it committed itself, and may have later ones: \(lost.brief). \(copy)")
         }
         // It would skip the transactions of the other server, and apply later ones.
         guard twin(of: server.name) == nil || facts.isReplicating else { return nil }
         // If the cluster has refused the server because of its surplus, its applier still runs, but its receiver does not.
         guard lost.isEmpty, facts.channel?.isReceiving == true, !facts.isOffline, server.surplus.isSubset(of: facts.executed) else {
-            return .perform(.replicate(gettingBack: lost), on: server.name)
+            return .perform(.replicate(recovering: lost), on: server.name)
         }
         return .change(.standing(.member, of: server.name))
     }

@@ -2,7 +2,7 @@ import Common
 
 /// A primary that answers, but cannot commit.
 ///
-/// Replacing it is as safe as replacing a silent one: the same entry closes it, and the same doubts prevent that.
+/// Replacing it is as safe as replacing a silent one: the same entry closes it, and the same risks of loss prevent that.
 extension FailoverDecision {
     /// Whether the primary has waited for its disk for as long as the settings allow.
     package var isPrimaryStuck: Bool {

@@ -34,7 +34,7 @@ package struct FailoverDecision {
         var primaryQuietSeconds = Double.infinity
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
-        package var doubt: String?
+        package var lossRisk: String?
         /// Whether the cluster pulls from the primary at the moment.
         package var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
@@ -48,7 +48,7 @@ package struct FailoverDecision {
         /// Candidates that failed in this epoch.
         var failed: Set<String> = []
         /// The servers with a task that failed and must not be repeated yet.
-        var resting: Set<String> = []
+        var backingOff: Set<String> = []
         /// The servers at which a setting was restored just now. If that had no effect, it must not be repeated at once.
         var restored: Set<String> = []
         /// The task that is under way for each server.
@@ -58,7 +58,7 @@ package struct FailoverDecision {
         /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
         var waitsForHook = false
         /// Whether Kingbus has tried to enable scheduled events just now.
-        var areEventsResting = false
+        var areEventsBackingOff = false
         package var featureLevel = FeatureLevel.supported
         /// The address at which replicas connect to this node.
         var address: HostPort?
@@ -91,8 +91,8 @@ package struct FailoverDecision {
         case resumeMaintenance
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
-        /// - Parameter doubt: ``View/doubt``, which is stored with the primary.
-        case close(PrimaryStep.Cause, target: String = "", doubt: String? = nil)
+        /// - Parameter lossRisk: ``View/lossRisk``, which is stored with the primary.
+        case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil)
         case choose(String)
         case open(String)
         case events(ScheduledEvents)
@@ -117,11 +117,11 @@ package struct FailoverDecision {
                 settings.upstream.blocks.removeAll { $0.serverUUID == serverUUID }
                 settings.upstream.version += 1
                 return true
-            case .close(let cause, let target, let doubt):
+            case .close(let cause, let target, let lossRisk):
                 // A maintenance may have begun since the decision.
                 if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
                 return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
-                    && settings.setStanding(.left, of: primary.server, reason: doubt ?? "")
+                    && settings.setStanding(.left, of: primary.server, reason: lossRisk ?? "")
             case .choose(let name):
                 let wasMember = settings.failover[primary.server]?.standing == .member
                 guard settings.choosePrimary(name, of: epoch, at: now) else { return false }
@@ -165,11 +165,11 @@ package struct FailoverDecision {
         // The server that a person has named may have clients already. It must not look as if it were gone.
         if view.settings.openPrimary == nil, view.outdated.contains(primary.target) { return .wait(for: primary.target) }
         switch primary.step {
-        case .open: return keepOpen(primary) ?? tendOthers() ?? tendEvents() ?? runningTask ?? .wait(for: "")
+        case .open: return keepOpen(primary) ?? reconcileReplicas() ?? reconcileEvents() ?? runningTask ?? .wait(for: "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
         case .closed:
-            return choose(besides: view.failed) ?? tendOthers() ?? waitForAdopted ?? .wait(for: "a server that can become the primary")
+            return choose(besides: view.failed) ?? reconcileReplicas() ?? waitForAdopted ?? .wait(for: "a server that can become the primary")
         case .chosen: return prepare(primary)
         }
     }
@@ -191,12 +191,12 @@ package struct FailoverDecision {
         let name = primary.server
         guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
         if isPrimaryStuck, let action = replace(because: .stuck) { return action }
-        guard !view.resting.contains(name), view.running[name] == nil else { return nil }
+        guard !view.backingOff.contains(name), view.running[name] == nil else { return nil }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
         if isNew, !view.required.isSubset(of: facts.executed) {
             // It has lost transactions, and would use their GTIDs again. Another server that has them can become the primary at once.
-            return replace(because: .loss) ?? getBack(on: name, facts)
+            return replace(because: .loss) ?? recoverLostTransactions(on: name, facts)
         }
         // After a restart it may be a replica at first.
         if facts.isReplicating { return .perform(.endReplication, on: name) }
@@ -218,18 +218,18 @@ package struct FailoverDecision {
     }
 
     /// Lets a primary get its lost transactions back from the cluster. This is necessary if no other server can take its place.
-    private func getBack(on name: String, _ facts: ObservedServer) -> Action {
+    private func recoverLostTransactions(on name: String, _ facts: ObservedServer) -> Action {
         // It would wait for an ACK after the first of them.
         if facts.waitsForACK { return .perform(.fence, on: name) }
         if facts.canGetBack, let server = view.settings[name] {
-            return .perform(.replicate(gettingBack: lostTransactions(of: server, facts)), on: name)
+            return .perform(.replicate(recovering: lostTransactions(of: server, facts)), on: name)
         }
-        return tendOthers() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
+        return reconcileReplicas() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
     }
 
     private func replace(because cause: PrimaryStep.Cause) -> Action? {
         guard cause == .request || reasonNotToReplace == nil, !candidates(besides: primaryName).isEmpty else { return nil }
-        return .change(.close(cause, doubt: view.doubt))
+        return .change(.close(cause, lossRisk: view.lossRisk))
     }
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
@@ -242,7 +242,7 @@ package struct FailoverDecision {
         if let other = writableServers(besides: primaryName).first(where: isPromotedByHand) {
             return "\(other) accepts writes, so a person has to decide"
         }
-        return view.doubt.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
+        return view.lossRisk.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
     }
 
     private var primaryName: Set<String> { Set([view.settings.primary?.server].compactMap(\.self)) }
@@ -265,10 +265,10 @@ package struct FailoverDecision {
     /// What must happen before a server is opened; nil if no other one accepts writes.
     private func closeOthers(besides name: String) -> Action? {
         guard let other = writableServers(besides: [name]).first else { return nil }
-        guard isPromotedByHand(other) || view.isLeftAlone(other) || view.resting.contains(other) else {
+        guard isPromotedByHand(other) || view.isLeftAlone(other) || view.backingOff.contains(other) else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
         }
-        return tendOthers() ?? .wait(for: "\(other) to become read-only")
+        return reconcileReplicas() ?? .wait(for: "\(other) to become read-only")
     }
 
     // MARK: - A planned change
@@ -282,7 +282,7 @@ package struct FailoverDecision {
         }
         if let wait = waitForTask(of: name) { return wait }
         // Give up a change that another leader began: it may be old. The person who requested the change can request it again.
-        guard view.isOwnStep, view.stepAge < Self.leavingTimeout, !view.resting.contains(name) else {
+        guard view.isOwnStep, view.stepAge < Self.leavingTimeout, !view.backingOff.contains(name) else {
             // It may have restarted in the meantime, and lost transactions.
             if old.isYetToBeOpened { return .change(.keep) }
             if old.isReadOnly { return .perform(.open, on: name) }
@@ -321,11 +321,11 @@ package struct FailoverDecision {
         if let facts, let server = view.settings[name], server.standing == .member, isPromotedByHand(name),
             !facts.executed.isSubset(of: view.log), reasonNotToOpen(server) != nil
         {
-            return tendOthers() ?? .wait(for: "\(name) to become read-only")
+            return reconcileReplicas() ?? .wait(for: "\(name) to become read-only")
         }
         let others = candidates(besides: view.failed.union([name]))
         if let adopted, adopted != name, let wait = waitForAdopted {
-            return others.isEmpty ? tendOthers() ?? wait : .change(.choose(adopted))
+            return others.isEmpty ? reconcileReplicas() ?? wait : .change(.choose(adopted))
         }
         // A person has named another server while the change waited.
         if others.first == primary.target, self.facts[primary.target]?.isLocked == false,
@@ -340,8 +340,8 @@ package struct FailoverDecision {
             if facts == nil, !view.failed.contains(name), view.stepAge < Self.candidateTimeout { return .wait(for: name) }
             if let other = others.first { return .change(.choose(other)) }
         }
-        guard let facts, isUsable, !view.resting.contains(name) else {
-            return tendOthers() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
+        guard let facts, isUsable, !view.backingOff.contains(name) else {
+            return reconcileReplicas() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
         }
         if let wait = waitForTask(of: name) { return wait }
         guard view.required.isSubset(of: facts.executed) else {

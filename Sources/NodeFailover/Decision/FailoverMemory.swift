@@ -6,9 +6,9 @@ import NIOCore
 /// makes a server wait for a person.
 struct FailoverMemory: Sendable {
     /// The pause after a failed task, before the same server is changed again.
-    static let rest = TimeAmount.seconds(2)
+    static let backoff = TimeAmount.seconds(2)
     /// The pause between two attempts to enable events. The primary's answers show them only every five seconds.
-    private static let eventsRest = TimeAmount.seconds(10)
+    private static let eventsBackoff = TimeAmount.seconds(10)
 
     /// When this node began to lead. Earlier answers do not count, because they may be older than its log.
     private var beganAt: NIODeadline?
@@ -19,8 +19,8 @@ struct FailoverMemory: Sendable {
     private var failed: Set<String> = []
     /// When each server was last changed.
     private var changedAt: [String: NIODeadline] = [:]
-    private var restsUntil: [String: NIODeadline] = [:]
-    private var eventsRestUntil = NIODeadline.uptimeNanoseconds(0)
+    private var retryTimes: [String: NIODeadline] = [:]
+    private var eventsRetryTime = NIODeadline.uptimeNanoseconds(0)
     /// When a setting of each server was last restored.
     private var restoredAt: [String: NIODeadline] = [:]
     /// The transactions that each former primary must have before clients can read from it again.
@@ -55,10 +55,10 @@ struct FailoverMemory: Sendable {
         view.outdated = answering.subtracting(view.facts.keys)
         view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
         view.failed = failed
-        view.resting = Set(restsUntil.filter { $0.value > now }.keys)
-        view.restored = Set(restoredAt.filter { now - $0.value < Self.rest }.keys)
+        view.backingOff = Set(retryTimes.filter { $0.value > now }.keys)
+        view.restored = Set(restoredAt.filter { now - $0.value < Self.backoff }.keys)
         view.running = running
-        view.areEventsResting = eventsRestUntil > now
+        view.areEventsBackingOff = eventsRetryTime > now
         view.evidence = evidence
     }
 
@@ -94,9 +94,9 @@ struct FailoverMemory: Sendable {
         let hasFailed = outcome.failure != nil
         changedAt[name] = now
         // Its failure must not keep a person from changing the primary.
-        if case .enableEvents = task { return eventsRestUntil = now + Self.eventsRest }
+        if case .enableEvents = task { return eventsRetryTime = now + Self.eventsBackoff }
         if !hasFailed, case .replicate = task { goals[name] = nil }
-        if task.isRestoring { restoredAt[name] = now } else { restsUntil[name] = hasFailed ? now + Self.rest : nil }
+        if task.isRestoring { restoredAt[name] = now } else { retryTimes[name] = hasFailed ? now + Self.backoff : nil }
         if hasFailed, step?.server == name, step?.step == .chosen { failed.insert(name) }
         // A person may have removed the server or let it rejoin in the meantime.
         guard standingsAtTask[name] == standings[name] else { return }

@@ -19,7 +19,7 @@ enum ServerTask: Hashable, Sendable {
     /// Disconnect all clients of a former primary and end their waiting commits without reporting success, then make it read-only.
     case fence
     /// Find out from the binary log whether a client can miss these transactions. See ``SurplusExamination``.
-    case examine(GTIDSet, doubt: String?)
+    case examine(GTIDSet, unprovedReason: String?)
     /// Save these transactions in a file, and undo their row changes. The set lists the transactions to undo, not those to keep. An earlier leader
     /// may run this task late, when the server has newer transactions of the cluster, which must stay.
     case undo(GTIDSet)
@@ -27,7 +27,7 @@ enum ServerTask: Hashable, Sendable {
     case giveAway(GTIDSet, of: String)
     /// Replicate from the cluster again, first the transactions that the server committed itself and has lost, and let clients connect as soon
     /// as it has ``ServerTarget/required``.
-    case replicate(gettingBack: GTIDSet)
+    case replicate(recovering: GTIDSet)
     /// Enable these scheduled events at the primary, with their definers. If there are many, it enables some of them.
     case enableEvents([ScheduledEvents.Name])
 
@@ -104,12 +104,12 @@ extension ServerTask {
         case .receive(let address): try ServerSession(at: target).receive(from: address)
         case .endReplication: try ServerSession(at: target).endReplication()
         case .fence: try ServerSession(at: target).fence(unreported: &expendable)
-        case .examine(let surplus, let doubt):
-            try SurplusExamination.run(surplus, doubt: doubt, at: target)
+        case .examine(let surplus, let unprovedReason):
+            try SurplusExamination.run(surplus, unprovedReason: unprovedReason, at: target)
             expendable = surplus
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
         case .giveAway(let gtids, _): try ServerSession(at: target).giveAway(gtids)
-        case .replicate(let lost): try ServerSession(at: target).replicate(until: target.required, gettingBack: lost)
+        case .replicate(let lost): try ServerSession(at: target).replicate(until: target.required, recovering: lost)
         case .enableEvents(let events): try ServerSession(at: target).enable(events)
         }
     }

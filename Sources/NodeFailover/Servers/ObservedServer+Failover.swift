@@ -29,7 +29,7 @@ extension ObservedServer {
     package var obstacles: [Finding] { findings(for: .primary, .obstacle) }
 
     /// The settings with which it stores the GTIDs of transactions whose changes it leaves out.
-    var filters: [Finding] { obstacles.filter(\.cure.needsCopy) }
+    var filters: [Finding] { obstacles.filter(\.remedy.needsCopy) }
 
     // MARK: - The next start
 

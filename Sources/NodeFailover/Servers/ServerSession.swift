@@ -215,11 +215,11 @@ struct ServerSession {
     }
 
     /// - Parameter lost: transactions that the server committed itself and no longer has.
-    func replicate(until required: GTIDSet, gettingBack lost: GTIDSet) throws(ServerTaskError) {
+    func replicate(until required: GTIDSet, recovering lost: GTIDSet) throws(ServerTaskError) {
         // Until it has caught up, clients would read old data from it.
         try run("SET GLOBAL offline_mode = ON")
         try removeUndoProgress()
-        if !lost.isEmpty { try getBack(lost) }
+        if !lost.isEmpty { try recoverLostTransactions(lost) }
         try run("RESET PERSIST IF EXISTS skip_replica_start")
         // A needless start would wait for a person's STOP REPLICA, and come before the statement that corrects the password.
         let channel = try defaultChannel()
@@ -231,7 +231,7 @@ struct ServerSession {
 
     /// MySQL ignores events with its own `server_id`, so the server has a temporary one until it has these transactions. If the node dies before it
     /// restores the old one, the server keeps the temporary one until its next start. This does no harm.
-    private func getBack(_ lost: GTIDSet) throws(ServerTaskError) {
+    private func recoverLostTransactions(_ lost: GTIDSet) throws(ServerTaskError) {
         let serverID = try run("SELECT @@GLOBAL.server_id").text(row: 0, column: 0) ?? ""
         try run("STOP REPLICA")
         try run("SET GLOBAL server_id = \(UInt32.random(in: ObservedServer.borrowedServerIDs))")

@@ -6,7 +6,7 @@ import NodeBase
 ///
 ///     var examination = SurplusExamination(surplus, executed: executed)
 ///     examination.beginFile(); try examination.take(event); …
-///     examination.reasonToKeep(doubt: nil)  // nil: they can be undone
+///     examination.reasonToKeep(unprovedReason: nil)  // nil: they can be undone
 ///
 /// No client can miss a transaction that changes no data. Nor can it miss one whose commit waited for an ACK until the server crashed. The binary log
 /// shows such a crash:
@@ -75,21 +75,21 @@ struct SurplusExamination {
 
     /// Why a person has to decide about the transactions; nil if no client can miss them.
     ///
-    /// - Parameter doubt: why a crash proves nothing; nil if the server's commits waited for the cluster when it was last seen.
-    func reasonToKeep(doubt: String?) -> String? {
+    /// - Parameter unprovedReason: why a crash proves nothing; nil if the server's commits waited for the cluster when it was last seen.
+    func reasonToKeep(unprovedReason: String?) -> String? {
         let unseen = surplus.subtracting(seen)
         guard unseen.isEmpty else {
-            return "\(Self.purged): \(unseen.brief). \(Cure(needsCopy: true).hint(at: nil))"
+            return "\(Self.purged): \(unseen.brief). \(Remedy(needsCopy: true).hint(at: nil))"
         }
         guard let firstFile else { return nil }
-        let reason = doubt ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : nil)
+        let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : nil)
         return reason.map { "\(Self.reported) (\($0)): \(changes.brief)" }
     }
 
     private static let purged = "its binary log no longer has transactions that only it has"
     private static let reported = "it has transactions that may have been reported to clients, and that no other server has"
 
-    /// Whether a text comes from ``reasonToKeep(doubt:)``.
+    /// Whether a text comes from ``reasonToKeep(unprovedReason:)``.
     static func isReasonToKeep(_ text: String) -> Bool { text.hasPrefix(purged) || text.hasPrefix(reported) }
 }
 
@@ -97,7 +97,7 @@ extension SurplusExamination {
     /// Reads the transactions from the server. It changes nothing there.
     ///
     /// - Throws: ``ServerTaskError`` that needs a person if a client can miss them.
-    static func run(_ surplus: GTIDSet, doubt: String?, at target: ServerTarget) throws(ServerTaskError) {
+    static func run(_ surplus: GTIDSet, unprovedReason: String?, at target: ServerTarget) throws(ServerTaskError) {
         var examination = SurplusExamination(surplus, executed: try ServerSession(at: target).gtidSet("gtid_executed"))
         do {
             let binlog = try ServerBinlog(
@@ -111,9 +111,9 @@ extension SurplusExamination {
             throw ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
         } catch {
             throw ServerTaskError(
-                reason: "its binary log cannot be read: \(error). \(Cure(needsCopy: true).hint(at: nil))", needsPerson: true)
+                reason: "its binary log cannot be read: \(error). \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
         }
-        if let reason = examination.reasonToKeep(doubt: doubt) { throw ServerTaskError(reason: reason, needsPerson: true) }
+        if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) { throw ServerTaskError(reason: reason, needsPerson: true) }
     }
 }
 

@@ -12,7 +12,7 @@ package final class DumpWorkers: Sendable {
 
     package init() {
         search = Threads(count: Self.searchThreads).run
-        readArchive = Threads(count: ArchivePlaces.maxDumps).run
+        readArchive = Threads(count: ArchiveDumpLimiter.maxDumps).run
     }
 
     /// - Parameter run: takes the place of all threads.

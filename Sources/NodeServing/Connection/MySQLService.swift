@@ -127,7 +127,7 @@ package final class MySQLService: Sendable {
     var archive: ArchiveOpener? { opener.withLock { $0 } }
 
     /// The number of dumps that read the archive now.
-    package var archiveDumpCount: Int { budget.archivePlaces.count }
+    package var archiveDumpCount: Int { budget.archiveDumps.count }
 
     /// Searches the log as it is now, and the archive. This happens on the threads for searches, so a store that hangs delays no other work.
     ///

@@ -9,8 +9,8 @@ import NodeConsensus
 
 /// The search for a dump's beginning. The connection is suspended while other threads do the parts that take long.
 extension ReplicaConnection {
-    /// How often a dump looks for a free place among those that read the archive.
-    private static let placeInterval = TimeAmount.milliseconds(100)
+    /// How often a dump asks for a permit to read the archive.
+    private static let permitInterval = TimeAmount.milliseconds(100)
 
     /// Begins the dump, or refuses it.
     func findStart(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
@@ -34,7 +34,7 @@ extension ReplicaConnection {
         } catch let unread as BinlogFiles.Unread {
             service.files.read(unread, then: suspend(context) { self.findStart(of: request, in: searched, context) })
         } catch is ReplicaStart.Archived {
-            findArchivedStart(of: request, waitsLeft: ArchivePlaces.waitTimeout.nanoseconds / Self.placeInterval.nanoseconds, context)
+            findArchivedStart(of: request, waitsLeft: ArchiveDumpLimiter.waitTimeout.nanoseconds / Self.permitInterval.nanoseconds, context)
         } catch {
             refuse(request, because: error, context)
         }
@@ -42,13 +42,13 @@ extension ReplicaConnection {
 
     private func findArchivedStart(of request: ReplicaRequest, waitsLeft: Int64, _ context: ChannelHandlerContext) {
         guard let opener = service.archive else { return refuse(request, .gap, context) }
-        guard let place = service.budget.archivePlaces.take() else {
-            guard waitsLeft > 0 else { return refuse(request, .noArchivePlace, context) }
+        guard let permit = service.budget.archiveDumps.take() else {
+            guard waitsLeft > 0 else { return refuse(request, .tooManyArchiveDumps, context) }
             let resume = suspend(context) { self.findArchivedStart(of: request, waitsLeft: waitsLeft - 1, context) }
-            context.eventLoop.scheduleTask(in: Self.placeInterval) { resume() }
+            context.eventLoop.scheduleTask(in: Self.permitInterval) { resume() }
             return
         }
-        let (service, archive) = (service, ArchiveReader(opener, before: service.catalog, service.committed, holding: place))
+        let (service, archive) = (service, ArchiveReader(opener, before: service.catalog, service.committed, holding: permit))
         cancelSearch = { [weak archive] in archive?.cancel() }
         wait(for: request, on: service.workers.readArchive, context) {
             do { return try ReplicaStart(request, in: archive, before: service.catalog) } catch { throw archive.failure(error) }

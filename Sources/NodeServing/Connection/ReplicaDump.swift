@@ -33,7 +33,7 @@ final class ReplicaDump {
     /// may know the place from the upstream.
     static let startTimeout = TimeAmount.seconds(10)
     /// How long a client may take to read the error that has ended its dump.
-    private static let farewellTimeout = TimeAmount.seconds(10)
+    private static let finalErrorTimeout = TimeAmount.seconds(10)
 
     private let service: MySQLService
     private let context: ChannelHandlerContext
@@ -61,7 +61,7 @@ final class ReplicaDump {
     /// Whether the connection takes large writes. With TLS, this needs one of ``ServingBudget/largeTLSBuffers``.
     private(set) var mayWriteMuch: Bool
     /// The error with which the dump ends after the current event.
-    private var farewell: DumpFailure?
+    private var finalError: DumpFailure?
     private var sentBytes: UInt64 = 0
     private var lastWrite = NIODeadline.now()
     private var progress = ReaderProgress()
@@ -183,7 +183,7 @@ final class ReplicaDump {
                     context.eventLoop.assumeIsolated().scheduleTask(in: Self.betweenTurns) { self.pump() }
                     return
                 }
-                if let farewell, stream.isBetweenEvents { return sendLast(farewell) }
+                if let finalError, stream.isBetweenEvents { return sendLast(finalError) }
                 buffersLeft -= 1
                 stream.writer.fillBytes = hasLargeBuffers && mayWriteMuch ? ReplicaStream.fillBytes : ReplicaStream.smallFillBytes
                 var buffer = group.takeBuffer(fillBytes: stream.writer.fillBytes)
@@ -396,8 +396,8 @@ final class ReplicaDump {
     /// Ends the dump with an error, after the event that is being sent.
     func end(with failure: DumpFailure) {
         guard stream != nil || remainder != nil || archiveFill != nil else { return }
-        farewell = failure
-        context.eventLoop.assumeIsolated().scheduleTask(in: Self.farewellTimeout) { self.onEnd(.closes) }
+        finalError = failure
+        context.eventLoop.assumeIsolated().scheduleTask(in: Self.finalErrorTimeout) { self.onEnd(.closes) }
         if archiveFill == nil, stream?.isBetweenEvents != false { sendLast(failure) } else { pump() }
     }
 

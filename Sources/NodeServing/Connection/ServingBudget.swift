@@ -11,7 +11,7 @@ package struct ServingBudget: Sendable {
     /// TLS keeps a buffer of the size of its largest write until the connection ends, so these are counted for longer.
     let largeTLSBuffers = LargeBuffers()
     let readAheads = ReadAhead.Pool()
-    let archivePlaces = ArchivePlaces()
+    let archiveDumps = ArchiveDumpLimiter()
     private let userConnections: Int?
     let onUserLimit: @Sendable (_ user: String, _ limit: Int) -> Void
 

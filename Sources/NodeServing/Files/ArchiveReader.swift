@@ -16,21 +16,21 @@ final class ArchiveReader: Sendable {
         var isCancelled = false
     }
 
-    private static let waitMilliseconds = UInt64(ArchivePlaces.waitTimeout.nanoseconds / 1_000_000)
+    private static let waitMilliseconds = UInt64(ArchiveDumpLimiter.waitTimeout.nanoseconds / 1_000_000)
     private static let limits = StoreLimits(idleMilliseconds: waitMilliseconds / 2, retryMilliseconds: waitMilliseconds)
 
     private let opener: ArchiveOpener
     private let catalog: SegmentCatalog
     private let committed: CommittedLog
-    private let place: ArchivePlaces.Place
+    private let permit: ArchiveDumpLimiter.Permit
     private let handle = Mutex(Handle())
 
-    /// - Parameter place: it is kept until the reader is released.
-    init(_ opener: ArchiveOpener, before catalog: SegmentCatalog, _ committed: CommittedLog, holding place: ArchivePlaces.Place) {
+    /// - Parameter permit: it is kept until the reader is released.
+    init(_ opener: ArchiveOpener, before catalog: SegmentCatalog, _ committed: CommittedLog, holding permit: ArchiveDumpLimiter.Permit) {
         self.opener = opener
         self.catalog = catalog
         self.committed = committed
-        self.place = place
+        self.permit = permit
     }
 
     /// Ends the present and all later calls, and the reads of the last segment that was opened. Any thread may call this.

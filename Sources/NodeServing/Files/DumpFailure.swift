@@ -78,8 +78,8 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let unreadable = elsewhere("This node cannot read its log at that position; connect to another one, or try again.")
     static let cutOff = elsewhere(
         "This node has no contact to a leader of its cluster, and has nothing that the replica lacks; connect to another one.")
-    static let noArchivePlace = elsewhere(
-        "This node serves \(ArchivePlaces.maxDumps) dumps from the archive already; connect to another one, or try again.")
+    static let tooManyArchiveDumps = elsewhere(
+        "This node serves \(ArchiveDumpLimiter.maxDumps) dumps from the archive already; connect to another one, or try again.")
     static let empty = elsewhere("Kingbus has received nothing from its upstream yet; try again later.")
 
     /// The store may answer later, or at another node.

@@ -1,39 +1,39 @@
 import Common
 import ToolArguments
 
-/// Gives stretches of the input (``WorkUnit``) to threads that print them, and writes their output in the order of the input.
+/// Gives work units of the input (``WorkUnit``) to threads that print them, and writes their output in the order of the input.
 ///
-/// The number of stretches in memory is limited, even if the input is large or the output is slow. The output of a thread waits in memory
+/// The number of work units in memory is limited, even if the input is large or the output is slow. The output of a thread waits in memory
 /// for its turn to be written. If it becomes too large for that, the thread waits for its turn too, and then writes the output while it
 /// prints.
 ///
 /// Only one thread writes at a time, also to a file: the kernel locks the file, so that two threads would be slower.
 final class Pipeline: @unchecked Sendable {
     // Mutable state is used only inside the monitor; `output`, `rows` and `transactions` only by the thread whose turn it is.
-    /// The total size of all stretches, unless a single one is larger.
+    /// The total size of all work units, unless a single one is larger.
     private static let maxBytes = 8 << 20
-    /// A stretch with more memory is not reused.
+    /// A work unit with more memory is not reused.
     private static let maxKeptBytes = 2 * WorkUnit.maxBytes
-    /// The number of stretches that exist at a time, and are reused: enough that no thread waits for one, and few enough to stay in
+    /// The number of work units that exist at a time, and are reused: enough that no thread waits for one, and few enough to stay in
     /// the processor's cache.
-    private let maxStretches: Int
+    private let maxUnits: Int
 
     private let monitor = Monitor()
     private let output: ResultFile
-    /// The stretches to print, in order.
+    /// The work units to print, in order.
     private var queue: [WorkUnit] = []
     private var spare: [WorkUnit] = []
     private var bytesUnderWay = 0
-    private var stretchesUnderWay = 0
+    private var unitsUnderWay = 0
     private var nextNumber: UInt64 = 0
     private var submitted: UInt64 = 0
-    /// The number of the stretch whose output is written next.
+    /// The number of the work unit whose output is written next.
     private var turn: UInt64 = 0
     /// Output that was printed before its turn.
     private var printed: [UInt64: Printed] = [:]
     /// Memory for such output. If there is none, the thread waits for its turn.
     private var sparePrinted: [Printed]
-    /// For each stretch that ends inside a transaction, the state of that transaction.
+    /// For each work unit that ends inside a transaction, the state of that transaction.
     private var counts: [UInt64: TransactionState.Counts] = [:]
     /// The first error, by its place in the input. Nothing after it is written.
     private var failure: (number: UInt64, error: ToolError)?
@@ -43,13 +43,13 @@ final class Pipeline: @unchecked Sendable {
     @exclusivity(unchecked) private var rows = RowSummary()
     @exclusivity(unchecked) private var transactions = TransactionSummary()
 
-    /// The result of a stretch.
+    /// The result of a work unit.
     private final class Printed {
         var sink = ByteSink(capacity: Printer.sinkBytes)
         var counted = Counted()
     }
 
-    /// The counts of a stretch, or of its intact part.
+    /// The counts of a work unit, or of its intact part.
     private struct Counted {
         var rows = RowSummary()
         var transactions: [EndedTransaction] = []
@@ -58,14 +58,14 @@ final class Pipeline: @unchecked Sendable {
     /// - Parameter makePrinter: creates the printer of a thread.
     init(threadCount: Int, output: ResultFile, makePrinter: @escaping @Sendable () -> Printer) {
         self.output = output
-        maxStretches = 2 * threadCount
+        maxUnits = 2 * threadCount
         sparePrinted = (0..<threadCount).map { _ in Printed() }
         threads = (0..<threadCount).map { _ in WorkerThread { [self] in run(makePrinter()) } }
     }
 
     // MARK: - For the reader
 
-    /// An empty stretch to fill, for ``submit(_:)``.
+    /// An empty work unit to fill, for ``submit(_:)``.
     func make(in file: InspectedFile, isContinued: Bool) -> WorkUnit {
         let work = monitor.locked { spare.popLast() } ?? WorkUnit()
         work.begin(nextNumber, in: file, isContinued: isContinued)
@@ -84,8 +84,8 @@ final class Pipeline: @unchecked Sendable {
     func submit(_ work: WorkUnit) {
         makeRoom(for: work.byteCount)
         monitor.locked {
-            while stretchesUnderWay >= maxStretches { monitor.wait() }
-            stretchesUnderWay += 1
+            while unitsUnderWay >= maxUnits { monitor.wait() }
+            unitsUnderWay += 1
             bytesUnderWay += work.byteCount
             submitted += 1
             queue.append(work)
@@ -129,17 +129,17 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Whether the output of stretch `number` will not be written, because of an error in an earlier stretch.
+    /// Whether the output of work unit `number` will not be written, because of an error in an earlier work unit.
     private func isPointless(_ number: UInt64) -> Bool { monitor.locked { failure.map { $0.number < number } ?? false } }
 
-    /// Waits for the turn of stretch `number`, and writes its output up to now. This is for stretches whose output is too large to wait in
+    /// Waits for the turn of work unit `number`, and writes its output up to now. This is for work units whose output is too large to wait in
     /// memory.
     func write(_ bytes: RawSpan, of number: UInt64) {
         monitor.locked { while turn != number { monitor.wait() } }
         pass(bytes, of: number)
     }
 
-    /// Passes on the state of a transaction at the end of stretch `number`. The next stretch continues the transaction.
+    /// Passes on the state of a transaction at the end of work unit `number`. The next work unit continues the transaction.
     private func report(_ count: TransactionState.Counts, endOf number: UInt64) {
         monitor.locked {
             counts[number] = count
@@ -147,7 +147,7 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Waits until the stretch before has been printed, and returns the state of the transaction at its end.
+    /// Waits until the work unit before has been printed, and returns the state of the transaction at its end.
     func counts(before number: UInt64) -> TransactionState.Counts {
         monitor.locked {
             while true {
@@ -179,13 +179,13 @@ final class Pipeline: @unchecked Sendable {
         sink.removeAll(keeping: Printer.sinkBytes)
         monitor.locked {
             bytesUnderWay -= work.byteCount
-            stretchesUnderWay -= 1
-            if work.byteCount <= Self.maxKeptBytes, spare.count <= maxStretches { spare.append(work) }
+            unitsUnderWay -= 1
+            if work.byteCount <= Self.maxKeptBytes, spare.count <= maxUnits { spare.append(work) }
             monitor.changed()
         }
     }
 
-    /// Writes the output of the stretch whose turn it is, and of finished ones after it, and adds their counts.
+    /// Writes the output of the work unit whose turn it is, and of finished ones after it, and adds their counts.
     private func passOn(_ bytes: RawSpan, _ counted: Counted, of number: UInt64) {
         pass(bytes, of: number)
         count(counted, of: number)
@@ -212,11 +212,11 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Gives the turn to the next stretch. Returns the result of that stretch if it was printed already.
+    /// Gives the turn to the next work unit. Returns the result of that work unit if it was printed already.
     private func advance() -> Printed? {
         monitor.locked {
             turn += 1
-            // Only the stretch that was just written could need this state.
+            // Only the work unit that was just written could need this state.
             if turn > 1 { counts[turn - 2] = nil }
             monitor.changed()
             return printed.removeValue(forKey: turn)

@@ -2,12 +2,12 @@ import BinlogInput
 import Common
 import ToolArguments
 
-/// Gathers the wanted events in stretches (``WorkUnit``), and hands these to the threads that print.
+/// Gathers the wanted events in work units (``WorkUnit``), and hands these to the threads that print.
 struct WorkWriter: ~Copyable {
     private let pipeline: Pipeline
-    /// The stretch that is being filled.
+    /// The work unit that is being filled.
     private var work: WorkUnit
-    /// The events of the open transaction that a stretch needs if it begins inside of the transaction.
+    /// The events of the open transaction that a work unit needs if it begins inside of the transaction.
     private var context: TransactionContext
     private(set) var file = InspectedFile(path: "")
     /// Whether a wanted transaction has begun and not ended.
@@ -26,7 +26,7 @@ struct WorkWriter: ~Copyable {
     let checksValues: Bool
     /// Whether the whole input is read, even after `--limit` has ended the printing.
     private let readsAll: Bool
-    /// Whether nothing more is to be printed or checked. It changes when a stretch is handed over.
+    /// Whether nothing more is to be printed or checked. It changes when a work unit is handed over.
     private(set) var isDone = false
 
     init(_ options: InspectOptions, output: ResultFile) {
@@ -41,7 +41,7 @@ struct WorkWriter: ~Copyable {
         context = TransactionContext(keepsVariables: print.format == .sql)
     }
 
-    // MARK: - Stretches
+    // MARK: - Work units
 
     /// Begins a file, or the part of a file after another FORMAT_DESCRIPTION event.
     ///
@@ -65,7 +65,7 @@ struct WorkWriter: ~Copyable {
         suspendedIn = nil
     }
 
-    /// Begins a stretch inside of a transaction whose earlier events are not printed.
+    /// Begins a work unit inside of a transaction whose earlier events are not printed.
     mutating func beginInsideTransaction() {
         handOver(isContinued: false)
         context.append(to: &work.context)
@@ -130,7 +130,7 @@ struct WorkWriter: ~Copyable {
 
     // MARK: - Events
 
-    /// Ends the stretch if it is long enough, and waits until there is room for the next event.
+    /// Ends the work unit if it is long enough, and waits until there is room for the next event.
     ///
     /// - Parameter isOpen: Whether the event is inside of a transaction.
     mutating func makeRoom(for header: EventHeader, isOpen: Bool) {

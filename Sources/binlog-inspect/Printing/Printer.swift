@@ -2,9 +2,9 @@ import BinlogInput
 import Common
 import ToolArguments
 
-/// Prints stretches of the input on one thread, into ``Printer/sink``.
+/// Prints work units of the input on one thread, into ``Printer/sink``.
 struct Printer: ~Copyable {
-    /// If the output of one stretch reaches this size, the thread waits for its turn to write it.
+    /// If the output of one work unit reaches this size, the thread waits for its turn to write it.
     static let sinkBytes = 2 << 20
 
     let options: PrintOptions
@@ -76,9 +76,9 @@ struct Printer: ~Copyable {
     var path: String { file.path }
     var input: String { file.input }
 
-    // MARK: - Stretches
+    // MARK: - Work units
 
-    /// Prints a stretch.
+    /// Prints a work unit.
     ///
     /// - Throws: ``ToolError`` if an event is damaged. Everything before it has been printed.
     mutating func print(_ work: WorkUnit, in pipeline: Pipeline) throws(ToolError) {
@@ -97,7 +97,7 @@ struct Printer: ~Copyable {
         if work.isContinued || !context.isEmpty { transaction.offset = work.transactionOffset }
         if work.isContinued {
             if dependsOnCounts { transaction.counts = pipeline.counts(before: work.number) }
-            // Without a filter, this line was printed before the first event of the transaction, in an earlier stretch.
+            // Without a filter, this line was printed before the first event of the transaction, in an earlier work unit.
             if showsEveryEvent || transaction.counts.isIntroduced { transaction.heading.removeAll() }
         } else {
             // Nothing of the context was printed.
@@ -123,7 +123,7 @@ struct Printer: ~Copyable {
         if isEnough { pipeline.stop() }
     }
 
-    /// Whether the output for a transaction depends on the output in the stretch before.
+    /// Whether the output for a transaction depends on the output in the work unit before.
     private var dependsOnCounts: Bool {
         options.format == .json || !selectsAll && (options.format == .text || options.format == .sql)
     }
@@ -269,7 +269,7 @@ struct Printer: ~Copyable {
         open(transaction.xid.isEmpty ? RedoScript.begin : Array("XA START ".utf8) + transaction.xid, place)
     }
 
-    /// Keeps the statement for the rows after it. A statement that is too long for the context of later stretches is not kept at all, so
+    /// Keeps the statement for the rows after it. A statement that is too long for the context of later work units is not kept at all, so
     /// that all of its rows have the same output.
     private mutating func takeRowsQuery(
         _ header: EventHeader, _ event: RawSpan, _ checksum: ChecksumAlgorithm

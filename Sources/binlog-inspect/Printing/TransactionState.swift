@@ -60,7 +60,7 @@ struct TransactionState: ~Copyable {
 }
 
 extension TransactionState {
-    /// The state of a transaction that continues in the next stretch.
+    /// The state of a transaction that continues in the next work unit.
     struct Counts {
         /// Row changes up to now, selected or not.
         var rows: UInt64 = 0

@@ -13,7 +13,7 @@ final class AlterationFindings {
 
     private var obstacles: [Subject: (obstacle: Obstacle, place: EventPlace)] = [:]
     /// The obstacles that count unless their subject is in ``singleByteColumns``.
-    private var doubts: [Subject: (obstacle: Obstacle, place: EventPlace)] = [:]
+    private var ambiguities: [Subject: (obstacle: Obstacle, place: EventPlace)] = [:]
     private var singleByteColumns: Set<Subject> = []
     private var warnings: Set<String> = []
     let hasSchema: Bool
@@ -41,10 +41,10 @@ final class AlterationFindings {
         let row = finding.row.isEmpty ? "a row" : "the row with \(finding.row)"
         let byHand = "leave the row out with --where, and restore it by hand (binlog-inspect shows its values)"
         switch finding.kind {
-        case .refused, .doubted:
+        case .refused, .ambiguous:
             let text = "\(column) has changed since then, the value \(finding.value) in \(row) \(refusal.problem)"
             let found = (obstacle(text, refusal, else: byHand), place)
-            if finding.kind == .refused { obstacles[subject] = found } else { doubts[subject] = found }
+            if finding.kind == .refused { obstacles[subject] = found } else { ambiguities[subject] = found }
         case .unfilled where usesDefaults:
             warn("\(column) was added, and restored rows get its default of today, because of --use-defaults\(Self.cause(refusal))")
         case .unfilled:
@@ -56,7 +56,7 @@ final class AlterationFindings {
     }
 
     func report(to verdict: inout Verdict) throws(ToolError) {
-        let all = obstacles.merging(doubts.filter { !singleByteColumns.contains($0.key) }) { certain, _ in certain }
+        let all = obstacles.merging(ambiguities.filter { !singleByteColumns.contains($0.key) }) { certain, _ in certain }
         for (obstacle, place) in all.values.sorted(by: { ($0.place.order, $0.obstacle.reason) < ($1.place.order, $1.obstacle.reason) }) {
             verdict.add(
                 Verdict.Blocker(

@@ -60,7 +60,7 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
         let isBlocked = blockedTables.contains("`\(map.database)`.`\(map.table)`")
         var table: (lost: Obstacle?, moved: MovedRows)?
         if !isBlocked {
-            let rows = history.whereabouts(database: map.database, table: map.table, since: order)
+            let rows = history.locateRows(database: map.database, table: map.table, since: order)
             let lost = map.fate.flatMap { fate in
                 let cause = history.lastChange(database: map.database, table: map.table, since: order)
                 return Self.obstacle(map, fate, rows, hasSchema: findings.hasSchema, cause: cause)
@@ -75,7 +75,7 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     ///
     /// - Parameter cause: The last statement that changed the table.
     private static func obstacle(
-        _ map: TableMapEvent, _ fate: TableFate, _ rows: Whereabouts, hasSchema: Bool, cause: LoggedStatement?
+        _ map: TableMapEvent, _ fate: TableFate, _ rows: RowsLocation, hasSchema: Bool, cause: LoggedStatement?
     ) -> Obstacle? {
         let name = "`\(map.database)`.`\(map.table)`"
         switch fate {

@@ -10,7 +10,7 @@ struct MovedRows {
     private(set) var warnings: [String] = []
 
     /// - Parameter findsRows: Whether the undo stops at a row that is missing.
-    init(_ map: TableMapEvent, _ rows: Whereabouts, findsRows: Bool) {
+    init(_ map: TableMapEvent, _ rows: RowsLocation, findsRows: Bool) {
         let name = "`\(map.database)`.`\(map.table)`"
         if let statement = rows.swappedInBy {
             ofAll.append(
@@ -47,7 +47,7 @@ struct MovedRows {
     }
 
     /// The obstacle if a table was renamed, and an existing table took its name.
-    static func obstacle(to map: TableMapEvent, _ rows: Whereabouts, replacedBy statement: LoggedStatement) -> Obstacle {
+    static func obstacle(to map: TableMapEvent, _ rows: RowsLocation, replacedBy statement: LoggedStatement) -> Obstacle {
         let pattern = rows.takenPattern(map)
         return Obstacle(
             reason:
@@ -62,7 +62,7 @@ struct MovedRows {
     }
 }
 
-extension Whereabouts {
+extension RowsLocation {
     /// The name that another table took, for `--rows-copied`. The table may have been renamed before that.
     fileprivate func takenPattern(_ map: TableMapEvent) -> String {
         takenName.map { TableName(database: $0.database, table: $0.table).pattern } ?? map.pattern

@@ -24,9 +24,9 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private var line = ProgressLine()
     /// Whether the session is in an XA transaction, which the caller ends. This needs a run without ``progress``.
     var isInXA = false
-    /// The tables of the ``Rehearsal``, and whether this is the rehearsal or the run after it.
-    var rehearsal = Rehearsal()
-    var isRehearsing = false
+    /// The tables of the ``TrialRun``, and whether this is the trial run or the run after it.
+    var trialRun = TrialRun()
+    var isTrialRun = false
 
     /// The reason why the work ends.
     private var failure: ToolError?
@@ -36,7 +36,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private var isInTransaction = false
     private var isOpen = false
     private var place: EventPlace?
-    /// Whether the rehearsal has proved the rows of the current event.
+    /// Whether the trial run has proved the rows of the current event.
     private var isProved = false
     /// Nil if it is not known.
     private var checksForeignKeys: Bool? = false
@@ -143,8 +143,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         guard failure == nil else { return }
         if !isInTransaction { beginTransaction() }
         let table = known.table(plan)
-        let isSkipped = number <= undoneBefore || isRehearsing && !rehearsal.covers(table, plan.event)
-        isProved = !isRehearsing && rehearsal.covers(table, plan.event)
+        let isSkipped = number <= undoneBefore || isTrialRun && !trialRun.covers(table, plan.event)
+        isProved = !isTrialRun && trialRun.covers(table, plan.event)
         if !isSkipped { prepare(for: table, plan.event) }
         if !isSkipped, let rowEvents, firesTrigger(table, plan.event.action) {
             // A row event sets this variable of the session.
@@ -164,7 +164,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 expect(row, table)
             }
         }
-        if !isSkipped, !isRehearsing { setForeignKeyChecks(foreignKeys.areMade(for: plan.event)) }
+        if !isSkipped, !isTrialRun { setForeignKeyChecks(foreignKeys.areMade(for: plan.event)) }
         try rows.forEach(of: event, plan) { row in
             rowCount += 1
             if !isSkipped, failure == nil { undo(row, table) }
@@ -273,8 +273,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
                 fail(Sent(kind: .row, place: difference.place), explain(difference))
             } else if let end {
                 try target.query(end)
-            } else if proves, isRehearsing {
-                // No row of a rehearsal depends on another. So the size of the transaction and its locks can be limited.
+            } else if proves, isTrialRun {
+                // No row of a trial run depends on another. So the size of the transaction and its locks can be limited.
                 try target.query("ROLLBACK")
             }
         } catch { failure = withHint(error) }

@@ -45,13 +45,13 @@ extension Undo {
             }
         }
         var progress: RunProgress?
-        var rehearsal = Rehearsal()
+        var trialRun = TrialRun()
         if !isDryRun {
-            rehearsal = try Rehearsal(survey, on: target)
-            if !rehearsal.isEmpty {
+            trialRun = try TrialRun(survey, on: target)
+            if !trialRun.isEmpty {
                 var output = ApplyOutput(target, tables, survey, keepsLaterRows: false, progress: nil, undoneBefore: undone)
-                output.rehearsal = rehearsal
-                output.isRehearsing = true
+                output.trialRun = trialRun
+                output.isTrialRun = true
                 try walk(plan, output)
             }
             progress = RunProgress(run: survey.run, on: target)
@@ -64,7 +64,7 @@ extension Undo {
             try target.query("COMMIT")
         }
         var output = ApplyOutput(target, tables, survey, keepsLaterRows: plan.keepsLaterRows, progress: progress, undoneBefore: undone)
-        output.rehearsal = rehearsal
+        output.trialRun = trialRun
         try walk(plan, output)
         let count = survey.transactionCount - undone
         logLine(

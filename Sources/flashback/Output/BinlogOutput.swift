@@ -10,7 +10,7 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     private static let flushBytes = 2 << 20
 
     private let file: BinlogFile
-    private let queue: StretchQueue
+    private let queue: WorkQueue
     private var number = 0
     private var sink = ByteSink(capacity: flushBytes)
     private var format: FileFormat?
@@ -33,7 +33,7 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     /// - Parameters:
     ///   - queue: Gives each thread its turn to write to the file.
     ///   - keepsLaterRows: See ``Plan/keepsLaterRows``.
-    init(_ file: BinlogFile, _ queue: StretchQueue, keepsLaterRows: Bool) {
+    init(_ file: BinlogFile, _ queue: WorkQueue, keepsLaterRows: Bool) {
         self.file = file
         self.queue = queue
         reversal.foreignKeys.keepsLaterRows = keepsLaterRows

@@ -5,9 +5,9 @@ import ToolArguments
 /// Reads all changes and writes nothing, to find obstacles that only the rows show.
 struct Examination: SharedOutput, ~Copyable {
     private let all: Findings
-    /// The findings of the stretch.
+    /// The findings of the work unit.
     private var findings = Findings()
-    private let queue: StretchQueue
+    private let queue: WorkQueue
     private var number = 0
     private let isForSQL: Bool
     private let schema: SchemaStore?
@@ -17,7 +17,7 @@ struct Examination: SharedOutput, ~Copyable {
 
     /// - Parameters:
     ///   - findings: Takes what is found, in the order of the queue.
-    init(_ findings: Findings, _ queue: StretchQueue, isForSQL: Bool, schema: SchemaStore?) {
+    init(_ findings: Findings, _ queue: WorkQueue, isForSQL: Bool, schema: SchemaStore?) {
         all = findings
         self.queue = queue
         self.isForSQL = isForSQL

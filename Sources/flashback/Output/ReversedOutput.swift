@@ -28,7 +28,7 @@ protocol ReversedOutput: ~Copyable {
     mutating func endTransaction()
     /// Takes the GTID event of the transaction, after its rows.
     mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError)
-    /// Ends the output, or the current stretch of a ``SharedOutput``.
+    /// Ends the output, or the current work unit of a ``SharedOutput``.
     mutating func finish() throws(ToolError)
 }
 
@@ -40,9 +40,9 @@ extension ReversedOutput where Self: ~Copyable {
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}
 }
 
-/// An output for several threads. Each thread has its own instance, which writes the output of a ``WorkUnit`` when it is that stretch's
+/// An output for several threads. Each thread has its own instance, which writes the output of a ``WorkUnit`` when it is that work unit's
 /// turn.
 protocol SharedOutput: ReversedOutput, SendableMetatype, ~Copyable {
-    /// Begins a stretch with its number in the queue.
+    /// Begins a work unit with its number in the queue.
     mutating func begin(_ number: Int)
 }

@@ -16,9 +16,9 @@ struct BegunRuns {
     private(set) var isAfterUnfinished = false
     /// The digests of the runs that were found.
     private var names: [[UInt8]] = []
-    /// The number of transactions that finished runs have undone, and the stretches of the last of these runs.
+    /// The number of transactions that finished runs have undone, and the work units of the last of these runs.
     private var finishedCount: UInt64 = 0
-    private var finishedStretches = 0..<0
+    private var finishedUnits = 0..<0
 
     /// - Parameters:
     ///   - counts: The number of transactions of each run that the target knows.
@@ -29,8 +29,8 @@ struct BegunRuns {
         untried = counts
     }
 
-    /// The number of stretches, from the first one, that contain only transactions that finished runs have undone.
-    var undoneStretchCount: Int { finishedStretches.upperBound }
+    /// The number of work units, from the first one, that contain only transactions that finished runs have undone.
+    var undoneUnitCount: Int { finishedUnits.upperBound }
 
     /// Whether a known run may end after this number of transactions.
     func isDue(after count: UInt64) -> Bool { !isAfterUnfinished && untried.contains(count &- finishedCount) }
@@ -41,13 +41,13 @@ struct BegunRuns {
     mutating func look(after count: UInt64, _ plan: Plan) -> Bool {
         untried.remove(count &- finishedCount)
         var part = plan
-        part.stretches.removeFirst(finishedStretches.upperBound)
+        part.units.removeFirst(finishedUnits.upperBound)
         guard let found = find(part) else { return false }
         names.append(Array(found.run.utf8))
         isAfterUnfinished = !found.isFinished
         guard found.isFinished else { return false }
         finishedCount = count
-        finishedStretches = finishedStretches.upperBound..<plan.stretches.count
+        finishedUnits = finishedUnits.upperBound..<plan.units.count
         untried = counts
         return true
     }
@@ -60,12 +60,12 @@ struct BegunRuns {
     /// Removes the transactions of finished runs from a plan. If the plan has no other transactions, it keeps those of the last run, so
     /// that this run can be reported.
     func leaveOut(of plan: inout Plan, after count: UInt64) {
-        guard !finishedStretches.isEmpty else { return }
+        guard !finishedUnits.isEmpty else { return }
         if count > finishedCount {
             plan.undoneCount = finishedCount
-            plan.stretches.removeFirst(finishedStretches.upperBound)
+            plan.units.removeFirst(finishedUnits.upperBound)
         } else {
-            plan.stretches = Array(plan.stretches[finishedStretches])
+            plan.units = Array(plan.units[finishedUnits])
         }
     }
 }

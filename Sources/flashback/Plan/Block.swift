@@ -5,7 +5,7 @@ struct Block: Sendable {
     /// An event that is read apart from its block.
     typealias Event = (input: PlannedInput?, offset: UInt64, length: Int)
 
-    /// The relay log in which a transaction continues; nil for the input of the stretch.
+    /// The relay log in which a transaction continues; nil for the input of the work unit.
     var input: PlannedInput?
     var offset: UInt64
     var length: Int

@@ -4,12 +4,12 @@ import ToolArguments
 
 /// The place of an event, or of the compressed event that holds it.
 struct EventPlace {
-    var stretch: WorkUnit
+    var unit: WorkUnit
     /// See ``Block/input``.
     var laterInput: PlannedInput?
     var offset: UInt64
 
-    private var input: PlannedInput { laterInput ?? stretch.input }
+    private var input: PlannedInput { laterInput ?? unit.input }
     var path: String { input.path }
     /// The place in the log, for the history of tables.
     var order: UInt64 { input.place.order(at: offset) }
@@ -19,15 +19,15 @@ struct EventPlace {
         var bytes = ByteSink(capacity: 1 << 16)
         // An XA transaction is undone at the position of its XA COMMIT. So its blocks can come after those of transactions that are later
         // in the file.
-        let blocks = stretch.blocks.reversed().drop {
+        let blocks = unit.blocks.reversed().drop {
             $0.input !== laterInput || !($0.offset..<$0.offset + UInt64($0.length)).contains(offset)
         }
         for block in blocks {
             bytes.removeAll()
-            try (block.input ?? stretch.input).file.read(block.offset, block.length, into: &bytes)
+            try (block.input ?? unit.input).file.read(block.offset, block.length, into: &bytes)
             let limit = block.input === laterInput && offset >= block.offset ? offset - block.offset : .max
             do throws(CodecError) {
-                if let beginning = try Self.lastBeginning(in: bytes.bytes, upTo: limit, stretch.format.checksum) {
+                if let beginning = try Self.lastBeginning(in: bytes.bytes, upTo: limit, unit.format.checksum) {
                     return beginning.gtid
                 }
             } catch { throw ToolError(.damaged, file: path, offset: block.offset, error.reason) }

@@ -2,9 +2,9 @@ import BinlogInput
 import Common
 
 /// The obstacles and warnings that only the rows of events show. Each ``WorkUnit`` has its own findings, which are collected from its last
-/// event to its first. One more instance has the findings of all stretches.
+/// event to its first. One more instance has the findings of all work units.
 final class Findings: @unchecked Sendable {
-    // One thread at a time uses it: the thread that works on the stretch, the thread whose turn it is, and last the one that joined them.
+    // One thread at a time uses it: the thread that works on the work unit, the thread whose turn it is, and last the one that joined them.
 
     /// The place of the event that is examined.
     @exclusivity(unchecked) var place: EventPlace?
@@ -16,8 +16,8 @@ final class Findings: @unchecked Sendable {
     @exclusivity(unchecked) private var blockers: [Verdict.Blocker] = []
     /// Blockers that are only counted.
     private var untoldCount = 0
-    /// How many blockers of either kind were found up to the end of each stretch.
-    private var stretchEnds: [(blockers: Int, untold: Int)] = []
+    /// How many blockers of either kind were found up to the end of each work unit.
+    private var unitEnds: [(blockers: Int, untold: Int)] = []
     /// The index of the first blocker that does not have the GTID of its transaction yet.
     @exclusivity(unchecked) private var firstUnnamed = 0
     private var warnings: [String] = []
@@ -53,12 +53,12 @@ final class Findings: @unchecked Sendable {
         firstUnnamed = blockers.count
     }
 
-    /// Adds what was found in the next stretch.
+    /// Adds what was found in the next work unit.
     func append(_ next: Findings) {
         let room = Verdict.maxBlockers - blockers.count
         blockers += next.blockers.reversed().prefix(room)
         untoldCount += next.untoldCount + max(0, next.blockers.count - room)
-        stretchEnds.append((blockers.count, untoldCount))
+        unitEnds.append((blockers.count, untoldCount))
         place = next.place ?? place
         keptTables.formUnion(next.keptTables)
         zonedTables.formUnion(next.zonedTables)
@@ -67,13 +67,13 @@ final class Findings: @unchecked Sendable {
         eventCount += next.eventCount
     }
 
-    /// Adds to a verdict what was found in all stretches.
+    /// Adds to a verdict what was found in all work units.
     ///
     /// - Parameters:
-    ///   - undoneCount: the number of stretches, from the first one, that earlier runs have undone. Their blockers do not matter.
+    ///   - undoneCount: the number of work units, from the first one, that earlier runs have undone. Their blockers do not matter.
     ///   - hasConditions: Whether `--where` is used. The planner does not count transactions and events then.
     func report(to verdict: inout Verdict, after undoneCount: Int, hasConditions: Bool) {
-        let undone = undoneCount > 0 && undoneCount <= stretchEnds.count ? stretchEnds[undoneCount - 1] : (0, 0)
+        let undone = undoneCount > 0 && undoneCount <= unitEnds.count ? unitEnds[undoneCount - 1] : (0, 0)
         // The planner has already reported the obstacles that it found in the heads of events.
         let known = Set(verdict.blockers)
         for blocker in blockers.dropFirst(undone.0) where !known.contains(blocker) { verdict.add(blocker) }

@@ -4,7 +4,7 @@ import Common
 /// What is to be undone, in the order of the inputs.
 struct Plan {
     var inputs: [PlannedInput] = []
-    var stretches: [WorkUnit] = []
+    var units: [WorkUnit] = []
     /// Comments for the head of SQL output.
     var notes: [String] = []
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept
@@ -44,7 +44,7 @@ final class PlannedInput: @unchecked Sendable {  // Only the preflight counts us
     private(set) var file: SeekableFile
     /// The last format in the file, for the preflight.
     var format: FileFormat?
-    /// The number of users of the open file: the preflight while it reads it, stretches, and XA transactions whose end is not known.
+    /// The number of users of the open file: the preflight while it reads it, work units, and XA transactions whose end is not known.
     private var userCount = 1
 
     init(path: String, file: consuming SeekableFile, place: FilePlace) {

@@ -110,7 +110,7 @@ extension Planner {
         if undone.hasAlteredTable { return true }
         return undone.firstChanges.contains { change in
             history.hasChanged(database: change.database, table: change.table, since: change.order)
-                || history.whereabouts(database: change.database, table: change.table, since: change.order).swappedInEmptyBy != nil
+                || history.locateRows(database: change.database, table: change.table, since: change.order).swappedInEmptyBy != nil
         }
     }
 

@@ -6,8 +6,8 @@ extension Planner {
     /// Looks for an earlier run that ends with the last transaction.
     mutating func findRun() {
         guard runs?.isDue(after: verdict.transactionCount) == true else { return }
-        list.endStretch()
-        plan.stretches = list.stretches
+        list.endUnit()
+        plan.units = list.units
         if runs?.look(after: verdict.transactionCount, plan) == true { forgetUndone() }
     }
 

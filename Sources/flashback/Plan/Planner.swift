@@ -14,7 +14,7 @@ struct Planner: ~Copyable {
     var plan = Plan()
     var verdict = Verdict()
     /// The events that are to be undone.
-    var list: StretchList
+    var list: WorkUnitList
     var keptStatements = KeptStatements()
 
     /// The format of the events that are judged.
@@ -41,13 +41,13 @@ struct Planner: ~Copyable {
     /// Whether the output names columns.
     var needsNames: Bool { options.output == .sql }
 
-    /// - Parameter hand: takes each stretch as soon as it is complete.
+    /// - Parameter hand: takes each work unit as soon as it is complete.
     init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         renames = !options.rewrite.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
         hasAllDefinitions = options.schema != nil
-        list = StretchList(blockBytes: options.blockBytes, hand: hand)
+        list = WorkUnitList(blockBytes: options.blockBytes, hand: hand)
     }
 
     /// Reads all statements that define tables. It must be called before the first file is entered.
@@ -139,7 +139,7 @@ struct Planner: ~Copyable {
     /// Adds what is known only after all inputs were read.
     mutating func end(_ order: InputOrder) {
         findRun()
-        plan.stretches = list.stretches
+        plan.units = list.units
         runs?.leaveOut(of: &plan, after: verdict.transactionCount)
         plan.notes = notes
         for warning in keptStatements.warnings { verdict.warn(warning) }

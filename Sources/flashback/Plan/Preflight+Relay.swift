@@ -45,7 +45,7 @@ extension Preflight {
 
     /// Ends the open transaction, which has begun in an earlier file.
     mutating func endSplit() {
-        planner.list.endStretch()
+        planner.list.endUnit()
         planner.tables.removeAll()
         for part in split?.parts ?? [] { part.input.release() }
         split = nil

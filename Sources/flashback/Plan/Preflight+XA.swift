@@ -126,7 +126,7 @@ extension Preflight {
         xa.committed = nil
         let current = planner.format
         try check(run, isWanted: isWanted, isLater: planner.transaction.isLater, keptBy: isWanted ? nil : reason)
-        if run.input !== input { planner.list.endStretch() }
+        if run.input !== input { planner.list.endUnit() }
         if run.input !== input || run.format !== current {
             // The ids of tables have another meaning here.
             planner.tables.removeAll()

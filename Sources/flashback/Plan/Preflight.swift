@@ -27,7 +27,7 @@ struct Preflight: ~Copyable {
     /// Only transactions that begin before this byte of the current file are undone; nil for the end of the file.
     private(set) var stop: UInt64?
 
-    /// - Parameter hand: takes what is to be undone, in stretches, as soon as it is known.
+    /// - Parameter hand: takes what is to be undone, in work units, as soon as it is known.
     init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         matches = TransactionMatches(options.transactions)
@@ -123,7 +123,7 @@ struct Preflight: ~Copyable {
                 if let warning = try order.end(at: walk.reader.offset) { planner.verdict.warn(warning) }
             } catch { throw ToolError(.failure, file: path, error.reason) }
         }
-        if split == nil { planner.list.endStretch() }
+        if split == nil { planner.list.endUnit() }
         // There may be more files than can be open. Only those with something to undo stay open.
         input.release()
         return goesOn

@@ -50,24 +50,24 @@ enum StatementReach {
         guard case .named(let names) = ChangedTables(of: query, options.rewrite), names.count == 1, let (database, table) = names.first,
             !options.rows.mayInclude(database: database, table: table)
         else { return .selectedTables(advice: "") }
-        let doubt: String
+        let caveat: String
         if let other = loggedDatabases?.first(where: { $0.lowercased() != database.lowercased() }) {
-            doubt = "the server has logged that it may write in `\(other)`"
+            caveat = "the server has logged that it may write in `\(other)`"
         } else if query.mayCallStoredFunction {
-            doubt = "it may call a stored function"
+            caveat = "it may call a stored function"
         } else if database == systemDatabase {
             return .otherTables(assumption: foreignKeys)
         } else if let schema = options.schema {
             if schema.hasTableWithoutTriggers(database: database, table: table) {
                 return .otherTables(assumption: "these tables had no triggers then, as in the schema, and that " + foreignKeys)
             }
-            doubt = "the schema does not show that this is a table with a primary key and without triggers"
+            caveat = "the schema does not show that this is a table with a primary key and without triggers"
         } else {
-            doubt = "only --schema shows whether this is a view or has triggers"
+            caveat = "only --schema shows whether this is a view or has triggers"
         }
         return .selectedTables(
             advice:
-                " (it names another table, but \(doubt); if it has changed no selected table, add --exclude-table '\(database).\(table)')")
+                " (it names another table, but \(caveat); if it has changed no selected table, add --exclude-table '\(database).\(table)')")
     }
 
     /// Whether a definition does not mention the selected tables.

@@ -1,7 +1,7 @@
 /// Whole transactions of an input that are wanted and have one format. The last one may continue in other relay logs. One thread undoes a
-/// stretch.
+/// work unit.
 final class WorkUnit: Sendable {
-    /// A stretch that has at least this number of blocks ends with the current transaction.
+    /// A work unit that has at least this number of blocks ends with the current transaction.
     static let wantedBlockCount = 4
     /// Events of more bytes count as large. If their rows are small, their SQL is many times as long.
     private static let largeEventBytes = 256 << 10
@@ -23,43 +23,43 @@ final class WorkUnit: Sendable {
     }
 }
 
-/// Collects what is to be undone in stretches, and passes on each one as soon as it is complete.
-struct StretchList {
-    private(set) var stretches: [WorkUnit] = []
-    /// The wanted events of the open stretch.
+/// Collects what is to be undone in work units, and passes on each one as soon as it is complete.
+struct WorkUnitList {
+    private(set) var units: [WorkUnit] = []
+    /// The wanted events of the open work unit.
     var blocks: BlockList
-    /// The input and the format of the open stretch; nil if there is none.
+    /// The input and the format of the open work unit; nil if there is none.
     private var source: (input: PlannedInput, format: FileFormat)?
     let blockBytes: Int
     private let hand: (WorkUnit) -> Void
 
-    /// - Parameter hand: takes each stretch.
+    /// - Parameter hand: takes each work unit.
     init(blockBytes: Int, hand: @escaping (WorkUnit) -> Void) {
         self.blockBytes = blockBytes
         self.hand = hand
         blocks = BlockList(blockBytes: blockBytes)
     }
 
-    /// Begins a transaction. It is in a new stretch if the open one is long enough, or has another input or format.
+    /// Begins a transaction. It is in a new work unit if the open one is long enough, or has another input or format.
     mutating func beginTransaction(of input: PlannedInput, _ format: FileFormat) {
         if let source {
             let isSame = source.input === input && source.format === format
             if isSame, blocks.input == nil, blocks.byteCount < WorkUnit.wantedBlockCount * blockBytes { return }
-            endStretch()
+            endUnit()
         }
         source = (input, format)
     }
 
-    /// Ends the open stretch after a transaction.
-    mutating func endStretch() {
+    /// Ends the open work unit after a transaction.
+    mutating func endUnit() {
         defer { source = nil }
         blocks.input = nil
         guard let source, blocks.byteCount > 0 else { return }
-        let stretch = WorkUnit(of: source.input, format: source.format, blocks)
+        let unit = WorkUnit(of: source.input, format: source.format, blocks)
         source.input.retain()
-        for block in stretch.blocks { block.input?.retain() }
-        stretches.append(stretch)
-        hand(stretch)
+        for block in unit.blocks { block.input?.retain() }
+        units.append(unit)
+        hand(unit)
         blocks = BlockList(blockBytes: blockBytes)
     }
 }

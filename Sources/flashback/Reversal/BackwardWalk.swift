@@ -24,7 +24,7 @@ struct WalkOptions: Sendable {
     var usesDefaults = false
 }
 
-/// Reads stretches from the last block to the first, and passes on their events from the last to the first.
+/// Reads work units from the last block to the first, and passes on their events from the last to the first.
 struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private(set) var output: Output
     private let options: WalkOptions
@@ -133,23 +133,23 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     /// Undoes a whole plan.
     mutating func run(_ plan: Plan) throws(ToolError) {
-        for stretch in plan.stretches.reversed() { try run(stretch) }
+        for unit in plan.units.reversed() { try run(unit) }
         try output.finish()
     }
 
     /// Undoes whole transactions.
-    private mutating func run(_ stretch: WorkUnit) throws(ToolError) {
-        if stretch.format !== format || stretch.input !== input { try enter(stretch) }
-        for block in stretch.blocks.reversed() {
+    private mutating func run(_ unit: WorkUnit) throws(ToolError) {
+        if unit.format !== format || unit.input !== input { try enter(unit) }
+        for block in unit.blocks.reversed() {
             buffers.tables.removeAll()
-            for table in block.tables { try (table.input ?? stretch.input).file.read(table.offset, table.length, into: &buffers.tables) }
+            for table in block.tables { try (table.input ?? unit.input).file.read(table.offset, table.length, into: &buffers.tables) }
             buffers.bytes.removeAll(keeping: Self.keptBytes)
-            let input = block.input ?? stretch.input
+            let input = block.input ?? unit.input
             try input.file.read(block.offset, block.length, into: &buffers.bytes)
             do throws(ToolError) {
                 try undo(
-                    buffers.bytes.unsafeBytes.bytes, block, of: stretch, tables: buffers.tables.unsafeBytes.bytes,
-                    checksum: stretch.format.checksum)
+                    buffers.bytes.unsafeBytes.bytes, block, of: unit, tables: buffers.tables.unsafeBytes.bytes,
+                    checksum: unit.format.checksum)
             } catch {
                 guard error.file.isEmpty else { throw error }
                 throw ToolError(.damaged, file: input.path, offset: block.offset + (error.offset ?? 0), error.reason)
@@ -158,10 +158,10 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         output.endTransaction()
     }
 
-    private mutating func enter(_ stretch: WorkUnit) throws(ToolError) {
-        let next = stretch.format
+    private mutating func enter(_ unit: WorkUnit) throws(ToolError) {
+        let next = unit.format
         format = next
-        input = stretch.input
+        input = unit.input
         decoder = RowDecoder(format: next.description, namesLabels: true)
         layout = next.layout
         isMariaDB = next.isMariaDB
@@ -221,7 +221,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 }
             } catch { throw Self.damage(error, at: event.start) }
             if event.kind == .rows || event.kind == .payload, let source {
-                output.move(to: EventPlace(stretch: source, laterInput: block.input, offset: block.offset + UInt64(event.start)))
+                output.move(to: EventPlace(unit: source, laterInput: block.input, offset: block.offset + UInt64(event.start)))
             }
             if event.kind == .rows { try undoRows(span, checksum, at: event.start) }
             if event.kind == .payload { try undoPayload(span, checksum, at: event.start) }
@@ -436,10 +436,10 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 }
 
 extension BackwardWalk where Output: SharedOutput & ~Copyable {
-    /// Undoes a stretch of a queue, and passes on the output.
-    mutating func run(_ number: Int, _ stretch: WorkUnit) throws(ToolError) {
+    /// Undoes a work unit of a queue, and passes on the output.
+    mutating func run(_ number: Int, _ unit: WorkUnit) throws(ToolError) {
         output.begin(number)
-        try run(stretch)
+        try run(unit)
         try output.finish()
     }
 }

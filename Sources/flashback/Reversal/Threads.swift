@@ -1,24 +1,24 @@
 import Common
 import ToolArguments
 
-/// Threads that work on the stretches of a queue. Each has its own output.
+/// Threads that work on the work units of a queue. Each has its own output.
 struct Threads {
-    private let queue: StretchQueue
+    private let queue: WorkQueue
     private let threads: [WorkerThread]
 
     init<Output: SharedOutput & ~Copyable>(
-        _ count: Int, on queue: StretchQueue, _ options: WalkOptions, _ makeOutput: @escaping @Sendable () -> Output
+        _ count: Int, on queue: WorkQueue, _ options: WalkOptions, _ makeOutput: @escaping @Sendable () -> Output
     ) {
         self.queue = queue
         threads = (0..<count).map { _ in
             WorkerThread {
                 var walk = BackwardWalk(makeOutput(), options)
-                while let (number, stretch) = queue.take() {
+                while let (number, unit) = queue.take() {
                     do throws(ToolError) {
                         // Only one thread at a time has large events and their reversal in memory.
-                        if stretch.hasLargeEvents { try queue.awaitTurn(of: number) }
-                        try walk.run(number, stretch)
-                        if stretch.hasLargeEvents { walk = BackwardWalk(makeOutput(), options) }
+                        if unit.hasLargeEvents { try queue.awaitTurn(of: number) }
+                        try walk.run(number, unit)
+                        if unit.hasLargeEvents { walk = BackwardWalk(makeOutput(), options) }
                         try queue.endTurn(of: number)
                     } catch { return queue.fail(error, at: number) }
                 }
@@ -26,7 +26,7 @@ struct Threads {
         }
     }
 
-    /// Waits until all stretches that were added are done.
+    /// Waits until all work units that were added are done.
     ///
     /// - Throws: The first error in the queue's order.
     func finish() throws(ToolError) {
@@ -35,7 +35,7 @@ struct Threads {
         if let error = queue.error { throw error }
     }
 
-    /// Ends the threads, even if there are stretches left.
+    /// Ends the threads, even if there are work units left.
     func stop() {
         queue.stop()
         for thread in threads { thread.join() }

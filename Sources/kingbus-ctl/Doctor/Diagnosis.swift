@@ -53,30 +53,30 @@ struct Diagnosis {
 extension Diagnosis.Finding {
     /// Words a finding for a script that may be run unread.
     fileprivate init(_ found: MySQLClient.Finding, for role: Requirement.Role, _ facts: ObservedServer) {
-        var cure = found.cure
+        var remedy = found.remedy
         var isNecessary = found.levels[role] != .advice
         switch found.requirement {
         case "log_replica_updates":
             isNecessary = isNecessary || !facts.channels.isEmpty
             guard facts.release >= ServerVersion(8, 0, 11) else { break }
-            cure = Cure(["SET PERSIST_ONLY \(found.name) = ON"], remark: "Then restart the server.")
+            remedy = Remedy(["SET PERSIST_ONLY \(found.name) = ON"], remark: "Then restart the server.")
         case "plugin_load_add" where role == .upstream:
             let name = facts.release >= ServerVersion(8, 0, 26) ? "source" : "master"
-            cure = Cure(
+            remedy = Remedy(
                 ["INSTALL PLUGIN rpl_semi_sync_\(name) SONAME 'semisync_\(name).so'"],
                 remark: "Then let Kingbus connect again (kingbus-ctl upstream stop, and start), and run this command once more.")
         case "rpl_semi_sync_source_wait_point": break
         case let name where name.hasPrefix("rpl_semi_sync_") && facts.semiSyncReplicas == 0:
             // All commits would wait, and no replica could acknowledge them.
-            cure = Cure(remark: "Let Kingbus read from this server first, and run this command again. Commits would wait for it now.")
+            remedy = Remedy(remark: "Let Kingbus read from this server first, and run this command again. Commits would wait for it now.")
         default: break
         }
         // A person must decide about a change of replication. And at a replica, a GRANT would be a transaction that no other server has.
         let isForPerson =
-            role == .primary && (cure.statements.contains { $0.hasPrefix("STOP REPLICA") } || cure.isForPrimary && facts.isReplicating)
-        let statements = isForPerson ? [] : cure.statements
-        if !isForPerson { cure.statements = [] }
-        let hint = cure.hint(at: nil)
+            role == .primary && (remedy.statements.contains { $0.hasPrefix("STOP REPLICA") } || remedy.isForPrimary && facts.isReplicating)
+        let statements = isForPerson ? [] : remedy.statements
+        if !isForPerson { remedy.statements = [] }
+        let hint = remedy.hint(at: nil)
         let problem = found.value == nil ? "\(found.problem.prefix(1).uppercased())\(found.problem.dropFirst()). " : ""
         self.init(
             name: found.name, value: found.value, necessary: isNecessary, meaning: problem + found.meaning, sql: statements,

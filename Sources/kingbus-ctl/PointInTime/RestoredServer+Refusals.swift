@@ -87,14 +87,14 @@ extension RestoredServer {
             Self.requirements.contains(finding.requirement) || finding.levels[.replica].map { $0 != .advice } == true
         }
         let filters = replica.waitingFilters.merging(ownChannel?.filters ?? [:]) { $1 }
-        // The table's cure for a filter is meant for a replica that has used it.
+        // The table's remedy for a filter is meant for a replica that has used it.
         found.removeAll { filters[$0.name] != nil }
-        found += filters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Cure(option: .remove($0.key))) }
+        found += filters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Remedy(option: .remove($0.key))) }
         // After a restart, the channel would run with the former server_id.
         found += facts.findings.filter { $0.requirement == "persisted_globals_load" }
         if facts.waitsForACK {
             let name = facts.name(of: Requirement.semiSyncSwitch)
-            found.append(Finding(name, "\(name) is ON, so its commits would wait for replicas", Cure(["SET PERSIST \(name) = OFF"])))
+            found.append(Finding(name, "\(name) is ON, so its commits would wait for replicas", Remedy(["SET PERSIST \(name) = OFF"])))
         }
         return found
     }

@@ -140,11 +140,11 @@ struct ClusterView: PrimaryWitnesses, Sendable {
     /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
     ///
     /// - Parameter log: every committed transaction.
-    func doubt(about primary: String, log: GTIDSet) -> String? {
+    func lossRisk(about primary: String, log: GTIDSet) -> String? {
         guard let seen = sightings(of: primary).first else { return "it has not answered any node since the nodes started" }
         // While commits wait for the cluster, the server executes no transaction before the log has it.
         let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
-        return seen.doubt ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
+        return seen.lossRisk ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
     }
 
     /// Whether a member has just seen that clients can commit at the primary.

@@ -95,7 +95,7 @@ extension ServerOverview {
             let (state, variable) = facts.isReadOnly ? ("read-only", "read_only") : ("in offline mode", "offline_mode")
             return AlertAnswer(
                 code: .primaryClosed, message: "\(name) is the primary, and \(state)",
-                hint: Cure(["SET GLOBAL \(variable) = OFF"]).hint(at: name))
+                hint: Remedy(["SET GLOBAL \(variable) = OFF"]).hint(at: name))
         }
         guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
         let hint =
@@ -175,7 +175,7 @@ extension ServerOverview {
             if server.standing == .member, settings.primary?.server != name, view.facts[name]?.isOffline == true {
                 return AlertAnswer(
                     code: "server_login", message: "\(name) is in offline mode, and accepts no clients",
-                    hint: Cure(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
+                    hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
             guard view.facts[name]?.isFull == true else { return nil }
             return AlertAnswer(code: .serverLogin, message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
@@ -188,7 +188,7 @@ extension ServerOverview {
                         ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
-                Cure(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
+                Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
             default: "If this stays, check the account of Kingbus there, and read the server's error log."
             }
         return AlertAnswer(code: .serverLogin, message: "\(name) does not let Kingbus log in: \(error.reason)", hint: hint)
@@ -221,7 +221,7 @@ extension ServerOverview {
         if !facts.isGroupMember {
             // With the same server_id it skips what the registered server has committed.
             let hasSkipped = !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
-            if hasSkipped { steps.append(Cure(needsCopy: true).hint(at: name)) }
+            if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
         }
         steps.append("Run kingbus-ctl servers remove \(name).")
         if !facts.isGroupMember {
@@ -248,18 +248,18 @@ extension ServerOverview {
         let role = role(of: server)
         // Kingbus sets some variables itself while it undoes transactions.
         guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.Note.find) == nil else { return nil }
-        var findings = facts.findings(for: role, .obstacle).filter { server.standing != .held || !$0.cure.needsCopy }
+        var findings = facts.findings(for: role, .obstacle).filter { server.standing != .held || !$0.remedy.needsCopy }
         let hasObstacles = !findings.isEmpty
         findings += facts.findings(for: role, .warning)
         if server.name != added { findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) } }
         if !isPrimary(server), server.standing == .member, server.name != added, facts.waitsForACK, facts.isReplicating {
             let name = facts.name(of: Requirement.semiSyncSwitch)
-            findings.append(Finding(name, "it waits for ACKs before it applies a transaction", Cure(["SET PERSIST \(name) = OFF"])))
+            findings.append(Finding(name, "it waits for ACKs before it applies a transaction", Remedy(["SET PERSIST \(name) = OFF"])))
         }
         let lowerCase = "lower_case_table_names"
         if let own = facts[lowerCase], let wanted = settings.openPrimary.flatMap({ view.facts[$0.name]?[lowerCase] }), own != wanted {
             findings.append(
-                Finding(lowerCase, is: own, Cure(remark: "Set the server up again with \(lowerCase)=\(wanted), as the primary has it.")))
+                Finding(lowerCase, is: own, Remedy(remark: "Set the server up again with \(lowerCase)=\(wanted), as the primary has it.")))
         }
         guard !findings.isEmpty else { return nil }
         let hint = findings.hint(at: server.name)
@@ -293,7 +293,7 @@ extension ServerOverview {
         return AlertAnswer(
             code: .serverWritable, message: "\(name) accepts writes, and is not the primary",
             hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). " : "")
-                + Cure(["SET GLOBAL super_read_only = ON"]).hint(at: name))
+                + Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name))
     }
 
     private func replication(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
@@ -315,11 +315,11 @@ extension ServerOverview {
         guard channel.isConnected, channel.isApplying else {
             let hint =
                 !channel.applierError.isEmpty
-                ? Cure(needsCopy: true).hint(at: name) + " Or correct the cause there, and start its replication."
+                ? Remedy(needsCopy: true).hint(at: name) + " Or correct the cause there, and start its replication."
                 : channel.isRefused
                     ? Self.attach(server)
                     : !channel.isReceiving || !channel.isApplying
-                        ? Cure(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
+                        ? Remedy(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
                         : "If this stays, check that it reaches the nodes."
             let what = channel.isApplying ? "receive" : "apply"
             return AlertAnswer(
@@ -337,7 +337,7 @@ extension ServerOverview {
             message: "\(name) is \(lag) s behind"
                 + (progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""),
             hint: isIdle
-                ? Cure(["STOP REPLICA", "START REPLICA"]).hint(at: name)
+                ? Remedy(["STOP REPLICA", "START REPLICA"]).hint(at: name)
                 : "If this stays, look there for a lock, a large transaction or a slow disk.")
     }
 
@@ -345,10 +345,10 @@ extension ServerOverview {
         guard server.standing != .held else { return nil }
         let failure = failure(at: server)
         // Advice has become necessary.
-        let privileges = failure.contains("denied") ? facts.findings(for: .primary, .advice).filter(\.cure.isForPrimary) : []
+        let privileges = failure.contains("denied") ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
         let hint =
             facts.channel?.applierError.isEmpty == false
-            ? Cure(needsCopy: true).hint(at: server.name)
+            ? Remedy(needsCopy: true).hint(at: server.name)
             : facts.channel?.isRefused == true
                 ? Self.attach(server)
                 : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)

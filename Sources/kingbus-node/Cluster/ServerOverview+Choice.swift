@@ -55,8 +55,8 @@ extension ServerOverview {
             return ServerChoice(name: server.name, reason: text)
         }
         // A planned change waits until the cluster has everything, unless the primary is silent.
-        let doubt = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.doubt : nil
-        let warning = doubt.map { "commits that the primary has reported to clients can be lost: \($0)" }
+        let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
+        let warning = lossRisk.map { "commits that the primary has reported to clients can be lost: \($0)" }
         return FailoverPlan(next: next, refusal: refusal, servers: servers, warning: warning)
     }
 

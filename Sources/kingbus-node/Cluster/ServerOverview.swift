@@ -75,7 +75,7 @@ struct ServerOverview: Sendable {
         let advice = view.facts[server.name]?.findings(for: role(of: server), .advice) ?? []
         return problems
             + advice.map {
-                ["advice: \($0.problem).", $0.meaning, $0.cure.hint(at: server.name)].filter { !$0.isEmpty }.joined(separator: " ")
+                ["advice: \($0.problem).", $0.meaning, $0.remedy.hint(at: server.name)].filter { !$0.isEmpty }.joined(separator: " ")
             }
     }
 

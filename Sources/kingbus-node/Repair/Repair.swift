@@ -41,7 +41,7 @@ final class Repair: Sendable {
 
     private let log: Log
     private let committed: CommittedLog
-    private let indexer: SegmentIndexer?
+    private let indexer: IndexFileWriter?
     private let options: Options
     private let logger: Logger
     private let shared = Mutex(Status())
@@ -60,7 +60,7 @@ final class Repair: Sendable {
     ) throws(LogError) {
         self.log = log
         self.committed = committed
-        indexer = indexes.map { SegmentIndexer(indexes: $0, catalog: log.catalog, committed: committed, logger: logger) }
+        indexer = indexes.map { IndexFileWriter(indexes: $0, catalog: log.catalog, committed: committed, logger: logger) }
         self.options = options
         self.logger = logger
         self.hasRoom = hasRoom

@@ -16,7 +16,7 @@ import Testing
 
     /// - Parameter answer: changes the primary's answer in each second.
     private func overview(
-        seconds: Int64, _ change: (inout ClusterSettings) -> Void = { _ in }, doubt: String? = nil,
+        seconds: Int64, _ change: (inout ClusterSettings) -> Void = { _ in }, lossRisk: String? = nil,
         answer: (inout ObservedServer, _ second: Int64) -> Void = { facts, _ in facts.slowCommits = [7] }
     ) -> ServerOverview {
         ServerSamples.overview(
@@ -25,7 +25,7 @@ import Testing
                 change(&settings)
             },
             seen: { view in
-                view.doubt = doubt
+                view.lossRisk = lossRisk
                 var progress = ServerProgress()
                 for second in 0...seconds {
                     var facts = ServerSamples.facts("db1")
@@ -49,7 +49,7 @@ import Testing
         let kept = [
             ("--stuck-after", overview(seconds: 60) { $0.failover.policy.stuckSeconds = nil }),
             ("automatic failover is off", overview(seconds: 60) { $0.failover.isAutomatic = false }),
-            ("can be lost", overview(seconds: 60, doubt: "d")),
+            ("can be lost", overview(seconds: 60, lossRisk: "d")),
         ]
         for (hint, overview) in kept {
             #expect(overview.decision.next == .wait(for: ""))
@@ -95,7 +95,7 @@ import Testing
         #expect(overview.decision.next == .wait(for: ""))
         #expect(overview.alerts.map(\.code) == ["events_disabled"] && overview.alerts[0].message.hasSuffix(": d.a, d.b"))
         #expect(events(enabled: "", disabled: "abc", enables: true).decision.next == .perform(.enableEvents(Self.names("ab")), on: "db2"))
-        #expect(events(enabled: "", disabled: "abc", enables: true) { $0.areEventsResting = true }.decision.next == .wait(for: ""))
+        #expect(events(enabled: "", disabled: "abc", enables: true) { $0.areEventsBackingOff = true }.decision.next == .wait(for: ""))
     }
 
     @Test func `the log keeps a stopped event until it is enabled, disabled or dropped`() {
@@ -153,7 +153,7 @@ import Testing
     }
 
     @Test func `a server is not adopted if rows may be missing, or during an upgrade`() {
-        #expect(throws: Adoption.Refusal.doubt("d")) { try adoption { $0.doubt = "d" } }
+        #expect(throws: Adoption.Refusal.lossRisk("d")) { try adoption { $0.lossRisk = "d" } }
         #expect(throws: Adoption.Refusal.membersTooOld) { try adoption { $0.featureLevel = .four } }
         #expect(throws: Adoption.Refusal.self) { try adoption { $0.facts["db2"]!.purged = ServerSamples.set("db2:1") } }
         let held = ServerSamples.settings { _ = $0.setStanding(.held, of: "db2", reason: "it may have left out changes") }
@@ -182,7 +182,7 @@ import Testing
 
     @Test func `the old primary stays open if it has committed more since the check`() throws {
         let adoption = try adoption { view in
-            view.doubt = "d"
+            view.lossRisk = "d"
             view.facts["db1"]!.isReadOnly = true
         }
         var settings = ServerSamples.settings()
@@ -207,7 +207,7 @@ import Testing
             return FailoverDecision(view).next
         }
         _ = next(second: 0, askedAt: 0)
-        memory.began(.examine(ServerSamples.set("db2:1"), doubt: "d"), for: "db2")
+        memory.began(.examine(ServerSamples.set("db2:1"), unprovedReason: "d"), for: "db2")
         memory.ended(for: "db2", with: .init(failure: ServerTaskError(reason: "r", needsPerson: true)), at: start + .seconds(4))
         let actions = [next(second: 5, askedAt: 3), next(second: 7, askedAt: 7)]
         #expect(actions == [.wait(for: "db2"), .change(.open("db2"))])
@@ -216,7 +216,7 @@ import Testing
     // MARK: - Covered GTIDs
 
     @Test func `covering lets a server go that was held for these transactions, and no other one`() {
-        let purged = SurplusExamination(ServerSamples.set("db2:1"), executed: GTIDSet()).reasonToKeep(doubt: nil) ?? ""
+        let purged = SurplusExamination(ServerSamples.set("db2:1"), executed: GTIDSet()).reasonToKeep(unprovedReason: nil) ?? ""
         for (reason, standing) in [(purged, RegisteredServer.Standing.fenced), ("it has skipped transactions", .held)] {
             let overview = ServerSamples.overview({ _ = $0.setStanding(.held, of: "db2", reason: reason) })
             #expect(overview.alerts[0].hint.contains("servers errant db2") == (standing == .fenced))

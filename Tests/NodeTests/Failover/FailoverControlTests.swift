@@ -133,7 +133,7 @@ import Testing
             changed(&$0)
             _ = FailoverDecision.Change.resumeMaintenance.apply(to: &$0, epoch: 2, at: 10_000)
         }
-        #expect(Self.next(resumed, seen: ServerSamples.replaced) == .perform(.replicate(gettingBack: GTIDSet()), on: "db1"))
+        #expect(Self.next(resumed, seen: ServerSamples.replaced) == .perform(.replicate(recovering: GTIDSet()), on: "db1"))
         let restarted = Self.next(resumed) {
             unopened(&$0)
             $0.facts["db1"] = nil
@@ -181,17 +181,17 @@ import Testing
     }
 
     @Test func `silence before the hook has allowed a change is judged as in an automatic failover`() {
-        func action(doubt: String?) -> FailoverDecision.Action {
+        func action(lossRisk: String?) -> FailoverDecision.Action {
             Self.next({ _ = $0.leavePrimary(to: "", at: 1) }) {
                 Self.silent(&$0)
-                ($0.waitsForHook, $0.doubt) = (true, doubt)
+                ($0.waitsForHook, $0.lossRisk) = (true, lossRisk)
             }
         }
-        #expect(action(doubt: nil) == .change(.close(.silence)) && action(doubt: "d") == .wait(for: "db1"))
+        #expect(action(lossRisk: nil) == .change(.close(.silence)) && action(lossRisk: "d") == .wait(for: "db1"))
     }
 
     @Test func `a forced dry run warns if commits can be lost`() throws {
-        let overview = Self.overview(seen: { $0.doubt = "d" })
+        let overview = Self.overview(seen: { $0.lossRisk = "d" })
         #expect(try overview.plan(for: FailoverRequest(force: true)).warning?.hasSuffix("can be lost: d") == true)
         #expect(try overview.plan(for: FailoverRequest()).warning == nil)
     }

@@ -112,7 +112,7 @@ struct FailoverDecisionTests {
         // It may have replicated by itself, and the lost transactions would come after later ones.
         #expect(Self.next(view) == .wait(for: "a person to make another server the primary: db1 has lost transactions"))
         view.facts["db1"]!.variables["skip_replica_start"] = "ON"
-        #expect(Self.next(view) == .perform(.replicate(gettingBack: Self.set("db1:10")), on: "db1"))
+        #expect(Self.next(view) == .perform(.replicate(recovering: Self.set("db1:10")), on: "db1"))
         // If it waits for ACKs from its start on, it would apply nothing.
         let waiting = Self.next(view) { ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.hasSavedSwitch) = (true, true) }
         #expect(waiting == .perform(.fence, on: "db1"))
@@ -157,11 +157,11 @@ struct FailoverDecisionTests {
         var view = Self.view()
         view.facts["db1"] = nil
         view.isPrimarySilent = true
-        view.doubt = "another semi-synchronous replica is connected"
+        view.lossRisk = "another semi-synchronous replica is connected"
         #expect(Self.next(view) == .wait(for: ""))
         var requested = Self.view { _ = $0.leavePrimary(to: "", at: 1) }
-        (requested.facts["db1"], requested.isPrimarySilent, requested.doubt) = (nil, true, view.doubt)
-        #expect(Self.next(requested) == .change(.close(.request, doubt: view.doubt)))
+        (requested.facts["db1"], requested.isPrimarySilent, requested.lossRisk) = (nil, true, view.lossRisk)
+        #expect(Self.next(requested) == .change(.close(.request, lossRisk: view.lossRisk)))
     }
 
     @Test func `settings for the next start that somebody has changed are set again`() {
@@ -218,7 +218,7 @@ struct FailoverDecisionTests {
         var view = Self.view { _ = $0.leavePrimary(to: "db2", at: 1) }
         view.isOwnStep = reason != "another leader began it"
         if reason == "it takes too long" { view.stepAge = 6 }
-        if reason == "the primary cannot be made read-only" { view.resting = ["db1"] }
+        if reason == "the primary cannot be made read-only" { view.backingOff = ["db1"] }
         // The statement of an earlier leader may still wait at the server.
         if !view.isOwnStep { #expect(Self.next(view) == .wait(for: "an earlier change to end")) }
         view.stepAge = 13
@@ -434,7 +434,7 @@ struct FailoverDecisionTests {
         var last = view(fence)
         last.log = Self.set("db1:1-11")
         last.required = last.log
-        #expect(Self.next(last) == .perform(.replicate(gettingBack: GTIDSet()), on: "db1"))
+        #expect(Self.next(last) == .perform(.replicate(recovering: GTIDSet()), on: "db1"))
         (last.facts["db1"]!.channels[0].isReceiving, last.facts["db1"]!.isOffline) = (true, false)
         #expect(Self.next(last) == .change(.standing(.member, of: "db1")))
     }
@@ -445,14 +445,14 @@ struct FailoverDecisionTests {
         view.facts["db2"]!.channels[0] = ReplicationChannel()
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK, view.facts["db1"]!.executed) = (true, false, Self.set("db1:1-8"))
         view.facts["db1"]!.variables["skip_replica_start"] = "ON"
-        let getBack = FailoverDecision.Action.perform(.replicate(gettingBack: Self.set("db1:9-10")), on: "db1")
-        #expect(Self.next(view) == getBack)
+        let recoverLostTransactions = FailoverDecision.Action.perform(.replicate(recovering: Self.set("db1:9-10")), on: "db1")
+        #expect(Self.next(view) == recoverLostTransactions)
         // A new leader that has not applied the whole log yet must decide again. Otherwise the server would never get the last one.
-        #expect(Self.next(view) { ($0.log, $0.required) = (Self.set("db1:1-9"), Self.set("db1:1-9")) } != getBack)
+        #expect(Self.next(view) { ($0.log, $0.required) = (Self.set("db1:1-9"), Self.set("db1:1-9")) } != recoverLostTransactions)
         // A leader has died while the server had another server_id.
         view.facts["db1"]!.channels[0].isReceiving = true
         view.facts["db1"]!.serverID = ObservedServer.borrowedServerIDs.lowerBound
-        #expect(Self.next(view) == getBack)
+        #expect(Self.next(view) == recoverLostTransactions)
         view.facts["db1"]!.executed = view.log
         #expect(Self.next(view) == .change(.standing(.member, of: "db1")))
         // Somebody has started its replication too early, so it may have later transactions.

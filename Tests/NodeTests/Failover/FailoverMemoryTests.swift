@@ -13,7 +13,7 @@ import Testing
         var memory = FailoverMemory()
         func goal(_ required: String) -> GTIDSet { memory.goal(of: "db1", required: ServerSamples.set(required)) }
         func replicate(failure: ServerTaskError?) {
-            memory.began(.replicate(gettingBack: GTIDSet()), for: "db1")
+            memory.began(.replicate(recovering: GTIDSet()), for: "db1")
             memory.ended(for: "db1", with: .init(failure: failure), at: Self.start)
         }
         #expect(goal("db2:1-10") == ServerSamples.set("db2:1-10"))

@@ -38,19 +38,19 @@ import Testing
     // MARK: - Undoing
 
     @Test func `only transactions that still waited at the fence are undone without a look at the binary log`() {
-        let doubt = "Kingbus has not seen their commits wait"
-        #expect(next(.fenced) == .perform(.examine(Self.set("db1:11-12"), doubt: doubt), on: "db1"))
+        let lossRisk = "Kingbus has not seen their commits wait"
+        #expect(next(.fenced) == .perform(.examine(Self.set("db1:11-12"), unprovedReason: lossRisk), on: "db1"))
         #expect(
             next(.fenced) { $0.evidence["db1"] = .init(expendable: Self.set("db1:12")) }
-                == .perform(.examine(Self.set("db1:11"), doubt: doubt), on: "db1"))
+                == .perform(.examine(Self.set("db1:11"), unprovedReason: lossRisk), on: "db1"))
         #expect(isHeld(next(.fenced) { $0.evidence["db1"] = .init(reasonToHold: "they were reported") }, "db1"))
     }
 
-    @Test func `a crash proves nothing if the primary was left in doubt`() {
-        #expect(next(.left) == .perform(.examine(Self.set("db1:11-12"), doubt: nil), on: "db1"))
-        #expect(next(.left, reason: "it was off") == .perform(.examine(Self.set("db1:11-12"), doubt: "it was off"), on: "db1"))
+    @Test func `a crash proves nothing if the primary was left with a risk of loss`() {
+        #expect(next(.left) == .perform(.examine(Self.set("db1:11-12"), unprovedReason: nil), on: "db1"))
+        #expect(next(.left, reason: "it was off") == .perform(.examine(Self.set("db1:11-12"), unprovedReason: "it was off"), on: "db1"))
         var settings = ServerSamples.settings()
-        let isApplied = FailoverDecision.Change.close(.request, doubt: "it was off").apply(to: &settings, epoch: 1, at: 1)
+        let isApplied = FailoverDecision.Change.close(.request, lossRisk: "it was off").apply(to: &settings, epoch: 1, at: 1)
         #expect(isApplied && settings.failover["db1"]?.reason == "it was off")
     }
 
@@ -145,7 +145,7 @@ import Testing
             case .rotate: try take(.rotate, [])
             }
         }
-        let found = examination.reasonToKeep(doubt: nil)
+        let found = examination.reasonToKeep(unprovedReason: nil)
         #expect(reason.map { found?.contains($0) == true } ?? (found == nil), "\(found ?? "")")
     }
 
@@ -169,7 +169,7 @@ import Testing
         func action(_ evidence: FailoverDecision.Evidence) -> FailoverDecision.Action {
             next { ($0.facts["db2"]!.executed, $0.evidence["db2"]) = ($0.log.union(errant), evidence) }
         }
-        #expect(action(.init()) == .perform(.examine(errant, doubt: "somebody has written to this replica"), on: "db2"))
+        #expect(action(.init()) == .perform(.examine(errant, unprovedReason: "somebody has written to this replica"), on: "db2"))
         #expect(action(.init(expendable: errant)) == .perform(.giveAway(errant, of: "db2"), on: "db1"))
     }
 
@@ -214,7 +214,7 @@ import Testing
             (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.channels, view.facts["db2"]!.executed) = (
                 false, [], Self.set("db1:1-10,db2:1")
             )
-            (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK, view.resting) = (true, false, ["db2"])
+            (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK, view.backingOff) = (true, false, ["db2"])
         }
         #expect(next(seen: promoted) == .wait(for: "db2 to become read-only"))
         let adopted = next({ _ = $0.closePrimary(of: 1, because: .request, to: "db2", at: 1) }, seen: promoted)

@@ -195,7 +195,7 @@ import Testing
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
         #expect(FailoverDecision(view).next == .change(.standing(.undone, of: "db1", surplus: surplus)))
         view.facts["db1"]!.executed = ServerSamples.set("db1:1-12")
-        #expect(FailoverDecision(view).next == .perform(.examine(surplus, doubt: nil), on: "db1"))
+        #expect(FailoverDecision(view).next == .perform(.examine(surplus, unprovedReason: nil), on: "db1"))
     }
 
     @Test func `what a person has accepted does not hold a former primary again`() {

@@ -47,7 +47,7 @@ import Testing
             title: "the primary is gone, and may have reported commits that the cluster lacks", change: automatic,
             seen: { view in
                 lost(&view)
-                view.doubt = "another replica is connected"
+                view.lossRisk = "another replica is connected"
             }, silent: ["db1"], alerts: ["primary_gone"], text: "can be lost (another replica is connected)"),
         Case(
             title: "the primary is about to be replaced", change: automatic, seen: lost, silent: ["db1"], alerts: ["primary_gone"],
@@ -176,21 +176,21 @@ import Testing
         #expect(codes(serverUUID: nil).isEmpty && codes(serverUUID: ServerSamples.uuid("db1")).isEmpty)
     }
 
-    @Test func `a leader that has never reached the primary takes its doubt from the others`() {
-        func doubt(_ seen: FailoverReport.Primary?) -> String? {
+    @Test func `a leader that has never reached the primary takes the risk of loss from the others`() {
+        func lossRisk(_ seen: FailoverReport.Primary?) -> String? {
             var other = ClusterFixture.report("n2")
             other.failover = FailoverReport(primary: seen)
-            return ClusterFixture.view(own: ClusterFixture.report("n1", role: .leader), leader: "n1", heard: [(other, .zero)]).doubt(
+            return ClusterFixture.view(own: ClusterFixture.report("n1", role: .leader), leader: "n1", heard: [(other, .zero)]).lossRisk(
                 about: "db1", log: ServerSamples.set("db1:1-10"))
         }
-        #expect(doubt(nil) != nil)
+        #expect(lossRisk(nil) != nil)
         // The other node's log was behind when it died.
-        for (set, isDoubted) in [("db1:10", false), ("db1:11", true)] {
-            let found = doubt(.init(name: "db1", ageSeconds: 4, doubt: nil, unstored: "\(ServerSamples.set(set))", isWritable: false))
-            #expect((found != nil) == isDoubted)
+        for (set, isAtRisk) in [("db1:10", false), ("db1:11", true)] {
+            let found = lossRisk(.init(name: "db1", ageSeconds: 4, lossRisk: nil, unstored: "\(ServerSamples.set(set))", isWritable: false))
+            #expect((found != nil) == isAtRisk)
         }
         for reason in [nil, "it is off"] {
-            #expect(doubt(.init(name: "db1", ageSeconds: 4, doubt: reason, unstored: "", isWritable: false)) == reason)
+            #expect(lossRisk(.init(name: "db1", ageSeconds: 4, lossRisk: reason, unstored: "", isWritable: false)) == reason)
         }
     }
 }

@@ -149,7 +149,7 @@ import Testing
             let isSame = found == expected
             #expect(isSame, "\(command): \(found.numbers) \(found.error as Any), and not \(expected.numbers) \(expected.error as Any)")
         }
-        #expect(service.budget.archivePlaces.count == 0)
+        #expect(service.budget.archiveDumps.count == 0)
     }
 
     @Test func `a dump goes on with new transactions, and gives its place back`() throws {
@@ -157,7 +157,7 @@ import Testing
         let service = try service()
         let reader = try client(service)
         #expect(try reader.dump(holding("")).numbers == Self.all)
-        #expect(service.budget.archivePlaces.count == 0 && service.registry.connections.map(\.readsArchive) == [false])
+        #expect(service.budget.archiveDumps.count == 0 && service.registry.connections.map(\.readsArchive) == [false])
         var file = SourceFile("b.000001")
         file.position = fixture.state.position
         try fixture.append(file.transaction(15))
@@ -170,7 +170,7 @@ import Testing
         for user in ["repl+before=\(SourceFile.gtid(7))", "repl+until=19700101T000147Z"] {
             let reader = try client(service, as: user)
             #expect(try reader.dump(holding("1")).numbers == [2, 3, 4, 5, 6])
-            #expect(service.budget.archivePlaces.count == 0)
+            #expect(service.budget.archiveDumps.count == 0)
             #expect(try dump(holding("1-14"), from: service, as: user).error?.code == .fatalErrorReadingBinlog)
         }
         for command in [holding(""), RecordedSessions.dump(file: "", position: 4)] {
@@ -276,11 +276,11 @@ import Testing
         try archiveAndPurge()
         let jobs = HeldJobs()
         let service = try service(workers: jobs.workers)
-        let waiting = try (0..<ArchivePlaces.maxDumps + 2).map { _ in try client(service) }
+        let waiting = try (0..<ArchiveDumpLimiter.maxDumps + 2).map { _ in try client(service) }
         for reader in waiting { #expect(try reader.dump(holding("")).events.isEmpty) }
-        #expect(service.budget.archivePlaces.count == ArchivePlaces.maxDumps)
+        #expect(service.budget.archiveDumps.count == ArchiveDumpLimiter.maxDumps)
         #expect(try dump(holding("1-13"), from: service).numbers == [14])
-        waiting[8].channel.embeddedEventLoop.advanceTime(by: ArchivePlaces.waitTimeout)
+        waiting[8].channel.embeddedEventLoop.advanceTime(by: ArchiveDumpLimiter.waitTimeout)
         #expect(try waiting[8].more().error?.code == .serverShutdown)
 
         // The first reader has begun, and leaves while a thread has its stream.
@@ -291,7 +291,7 @@ import Testing
         for reader in waiting[..<8] { reader.close() }
         for _ in 0..<8 { jobs.runFirst() }
         for reader in waiting[..<8] { _ = reader.output() }
-        #expect(service.budget.archivePlaces.count == 0)
+        #expect(service.budget.archiveDumps.count == 0)
         waiting[9].channel.embeddedEventLoop.advanceTime(by: .seconds(1))
         var numbers: [UInt64] = []
         for _ in 0..<10 {

@@ -21,7 +21,7 @@ enum FailoverSabotage: CaseIterable, Sendable {
     /// What was written during the undoing counts as undone.
     case countsLaterWrites
     /// A primary is replaced automatically although it was seen to report commits without an ACK.
-    case ignoresDoubt
+    case ignoresLossRisk
     /// A replication filter is not noticed.
     case ignoresFilters
     /// A server is opened while a replica accepts writes.

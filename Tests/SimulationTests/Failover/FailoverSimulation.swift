@@ -248,7 +248,7 @@ final class FailoverSimulation {
         var view = FailoverDecision.View(settings: settings.failover, log: executed, required: executed)
         view.facts = recent.mapValues(\.facts)
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
-        if sabotage != .ignoresDoubt { view.doubt = doubt }
+        if sabotage != .ignoresLossRisk { view.lossRisk = lossRisk }
         view.primaryQuietSeconds = sabotage == .ignoresDetectTime ? .infinity : quietSeconds
         if sabotage != .ignoresGaps { view.progress = progress }
         if sabotage != .ignoresServerIDs { view.serverIDs = answers.mapValues(\.facts.serverID) }
@@ -271,7 +271,7 @@ final class FailoverSimulation {
 
     private var quietSeconds: Double { Double(now - (settings.failover.primary.flatMap { lastSign[$0.server] } ?? 0)) / 1e6 }
 
-    private var doubt: String? {
+    private var lossRisk: String? {
         guard let facts = settings.failover.openPrimary.flatMap({ answers[$0.name]?.facts }) else { return nil }
         return facts.weaknesses.first ?? (facts.executed.isSubset(of: executed) ? nil : "it has transactions that the log lacks")
     }
@@ -282,7 +282,7 @@ final class FailoverSimulation {
 
     /// Checks a step against what the servers have answered.
     private func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
-        if case .close(.silence, _, _) = change, let doubt { fail("the primary is replaced automatically, although \(doubt)") }
+        if case .close(.silence, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
         if case .choose(let name) = change, let server = server(name),
             log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
         {
@@ -459,12 +459,12 @@ final class FailoverSimulation {
     private func requestChange() {
         guard hasLeader, let target = servers.randomElement(using: &random) else { return }
         let epoch = settings.failover.primary?.epoch ?? 0
-        let (isForced, doubt) = (chance(30), doubt)
+        let (isForced, lossRisk) = (chance(30), lossRisk)
         // The node refuses a change if no other server can become the primary.
         guard !FailoverDecision(makeView()).candidates(besides: [settings.failover.primary?.server ?? ""]).isEmpty else { return }
         let isAccepted = commit(by: "ann") { settings in
             isForced
-                ? FailoverDecision.Change.close(.request, target: target.name, doubt: doubt).apply(
+                ? FailoverDecision.Change.close(.request, target: target.name, lossRisk: lossRisk).apply(
                     to: &settings, epoch: epoch, at: wallClock)
                 : settings.leavePrimary(to: target.name, at: wallClock)
         }

@@ -253,10 +253,10 @@ final class SimulatedServer {
             endWaiting(through: items.count - 1, reports: true)
             (isReadOnly, waitsForACK, isOffline) = (true, false, true)
             return ServerTask.Outcome(expendable: unreported)
-        case .examine(let surplus, let doubt):
+        case .examine(let surplus, let unprovedReason):
             let changes = items.map(\.transaction).filter { $0.row != nil && surplus.contains($0.gtid) }
-            let isCrash = doubt == nil && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
-            let isCovered = sabotage == .coversErrantRows && doubt?.contains("replica") == true
+            let isCrash = unprovedReason == nil && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
+            let isCovered = sabotage == .coversErrantRows && unprovedReason?.contains("replica") == true
             return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsPerson: true)
         case .undo(let surplus):
             guard !hasDDL else { return failed("a table was created", needsPerson: true) }

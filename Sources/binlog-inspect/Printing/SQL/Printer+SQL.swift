@@ -13,7 +13,7 @@ extension Printer {
             if place.isUncommitted, transaction.heading.count > 0 { transaction.heading.append("# [uncommitted]\n") }
             return beginSQL()
         }
-        // Without a place, the event is only context. The stretch before has printed it.
+        // Without a place, the event is only context. The work unit before has printed it.
         transaction.counts.isOpen = true
         transaction.counts.isIntroduced = true
     }
@@ -69,9 +69,9 @@ extension Printer {
     /// The XA END that the open transaction still needs.
     private var xaEnd: [UInt8] { transaction.hasXAEnded ? [] : Array("XA END ".utf8) + transaction.xid + Array(";\n".utf8) }
 
-    /// Restores the session state in which every stretch begins.
+    /// Restores the session state in which every work unit begins.
     ///
-    /// - Parameter wasEnough: whether the limit was reached before this stretch.
+    /// - Parameter wasEnough: whether the limit was reached before this work unit.
     mutating func settleSQL(wasEnough: Bool) {
         if isEnough, !wasEnough { cutSQL() }
         pending.removeAll()

@@ -12,13 +12,13 @@ struct SQLOutput: SharedOutput, ~Copyable {
     /// The output of a thread's statements, and the error if it could not be written while a statement was being created.
     private final class Target {
         let file: SQLFile
-        let queue: StretchQueue
+        let queue: WorkQueue
         var number = 0
         private(set) var error: ToolError?
         /// Whether there is an error. This is checked for every event, and copying the error would take long.
         private(set) var hasFailed = false
 
-        init(_ file: SQLFile, _ queue: StretchQueue) {
+        init(_ file: SQLFile, _ queue: WorkQueue) {
             self.file = file
             self.queue = queue
         }
@@ -61,7 +61,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     /// - Parameter queue: Gives each thread its turn to write to the file.
-    init(_ file: SQLFile, _ queue: StretchQueue, _ settings: Settings) {
+    init(_ file: SQLFile, _ queue: WorkQueue, _ settings: Settings) {
         givesNewKeys = settings.givesNewKeys
         stopsOnMissingRow = settings.stopsOnMissingRow
         zone = SessionZone(writers: settings.writerZone)

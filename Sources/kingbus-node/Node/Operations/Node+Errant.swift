@@ -149,7 +149,7 @@ extension AdminError {
                     + "mysqlbinlog from a node, and try again.")
         case .unsuitable(let reason):
             self.init(.conflict, code: "no_candidate", message: "\(name) cannot become the primary: \(reason)")
-        case .doubt(let reason):
+        case .lossRisk(let reason):
             self.init(
                 .conflict, code: "lacks_transactions", message: "\(name) may lack commits that the old primary has reported: \(reason)",
                 hint: "Make the old primary read-only, apply its last transactions on \(name), and try again. "

@@ -51,7 +51,7 @@ extension Node {
             }
             return FailoverAnswer(epoch: primary.epoch - 1)
         }
-        let closing = FailoverDecision.Change.close(adopts ? .adoption : .request, target: target, doubt: overview.view.doubt)
+        let closing = FailoverDecision.Change.close(adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk)
         try await step { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }

@@ -106,7 +106,7 @@ struct ServerAdmission: Sendable {
         let becomesCandidate = settings.failover.servers.isEmpty || server.priority > 0 && known?.priority ?? 0 == 0
         var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
         if let other = obstacles.first(where: { $0.name == "channels" }) {
-            throw .notAdded("other_channel", other.problem, hint: other.cure.hint(at: nil))
+            throw .notAdded("other_channel", other.problem, hint: other.remedy.hint(at: nil))
         }
         if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
             obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))

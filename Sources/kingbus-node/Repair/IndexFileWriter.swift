@@ -8,7 +8,7 @@ import NodeServing
 /// Keeps the files of the time index: writes one soon after a segment has closed, and removes those of purged segments.
 ///
 /// No commit waits for it. Older segments get their files in the round of ``Repair``, or when a search needs them.
-struct SegmentIndexer: Sendable {
+struct IndexFileWriter: Sendable {
     let indexes: TimeIndexes
     let catalog: SegmentCatalog
     let committed: CommittedLog

@@ -1,5 +1,5 @@
 /// Where the rows that a table had at a position are at the end of the log.
-package struct Whereabouts: Hashable, Sendable {
+package struct RowsLocation: Hashable, Sendable {
     package struct Name: Hashable, Sendable {
         package var database: String
         package var table: String
@@ -27,27 +27,27 @@ extension TableHistory {
     /// Follows the rows of a table. Unlike ``fate(of:at:)``, this does not look at columns, and takes little time.
     ///
     /// - Parameter order: The position at which the table has this name.
-    package func whereabouts(database: String, table: String, since order: UInt64) -> Whereabouts {
+    package func locateRows(database: String, table: String, since order: UInt64) -> RowsLocation {
         let (one, other) = readings(database, table, at: order)
-        let found = one.whereabouts(database, table, order)
-        return other.map { $0.whereabouts(database, table, order) == found } ?? true ? found : Whereabouts()
+        let found = one.locateRows(database, table, order)
+        return other.map { $0.locateRows(database, table, order) == found } ?? true ? found : RowsLocation()
     }
 
-    private func whereabouts(_ database: String, _ table: String, _ order: UInt64) -> Whereabouts {
+    private func locateRows(_ database: String, _ table: String, _ order: UInt64) -> RowsLocation {
         let (name, count) = (name(database, table), count(upTo: order))
-        guard !isFull else { return Whereabouts() }
+        guard !isFull else { return RowsLocation() }
         switch lives.find(name, after: count) {
-        case .unchanged: return Whereabouts(database: database, table: table)
-        case .none, .gone: return Whereabouts()
+        case .unchanged: return RowsLocation(database: database, table: table)
+        case .none, .gone: return RowsLocation()
         case .life(let life):
             let course = lives.course(from: lives.stop(at: life, named: name, after: count))
-            let taken = (course.replacement ?? course.reuse).map { Whereabouts.Name(database: $0.name.database, table: $0.name.table) }
+            let taken = (course.replacement ?? course.reuse).map { RowsLocation.Name(database: $0.name.database, table: $0.name.table) }
             let last = lives.lives[course.life]
-            guard last.end == nil, course.replacement == nil else { return Whereabouts(takenName: taken) }
+            guard last.end == nil, course.replacement == nil else { return RowsLocation(takenName: taken) }
             let today = last.name == name ? TableName(database: database, table: table) : spellings[last.name] ?? last.name
             let swap = lives.pendingHandover(to: life, named: name, after: count)
             func statement(_ index: Int?) -> LoggedStatement? { index.map { statements[$0] } }
-            return Whereabouts(
+            return RowsLocation(
                 database: today.database, table: today.table, nameReusedBy: statement(course.reuse?.taken), takenName: taken,
                 truncatedBy: statement(course.emptyings[.truncation]), exchangedBy: statement(course.emptyings[.exchange]),
                 emptiedBy: statement(course.emptyings.values.max()), swappedInBy: statement(swap?.taken),

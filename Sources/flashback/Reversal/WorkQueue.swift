@@ -2,21 +2,21 @@ import Common
 import Synchronization
 import ToolArguments
 
-/// Gives stretches to several threads. Each thread passes on its output in turn, in the order in which the stretches were added.
+/// Gives work units to several threads. Each thread passes on its output in turn, in the order in which the work units were added.
 ///
-///     let queue = StretchQueue()
-///     for stretch in plan.stretches.reversed() { queue.add(stretch) }
+///     let queue = WorkQueue()
+///     for work unit in plan.work units.reversed() { queue.add(unit) }
 ///     queue.close()
-///     while let (number, stretch) = queue.take() {
+///     while let (number, work unit) = queue.take() {
 ///         …
 ///         try queue.awaitTurn(of: number)
 ///         …
 ///         try queue.endTurn(of: number)
 ///     }
-final class StretchQueue: @unchecked Sendable {  // Mutable state is used only inside the monitor.
+final class WorkQueue: @unchecked Sendable {  // Mutable state is used only inside the monitor.
     private let monitor = Monitor()
-    /// The stretches that were added. They are released when a thread takes them.
-    private var stretches: [WorkUnit?] = []
+    /// The work units that were added. They are released when a thread takes them.
+    private var units: [WorkUnit?] = []
     private var takenCount = 0
     private var isClosed = false
     private var turn = 0
@@ -26,20 +26,20 @@ final class StretchQueue: @unchecked Sendable {  // Mutable state is used only i
     private let hasFailed = Atomic<Bool>(false)
     private let meter: ProgressMeter?
 
-    /// - Parameter meter: counts the bytes of the stretches that were taken.
+    /// - Parameter meter: counts the bytes of the work units that were taken.
     init(_ meter: ProgressMeter? = nil) { self.meter = meter }
 
     /// The error that ended the work.
     var error: ToolError? { hasFailed.load(ordering: .acquiring) ? monitor.locked { failure } : nil }
 
-    func add(_ stretch: WorkUnit) {
+    func add(_ unit: WorkUnit) {
         monitor.locked {
-            stretches.append(stretch)
+            units.append(unit)
             monitor.changed()
         }
     }
 
-    /// Declares that no more stretches are added.
+    /// Declares that no more work units are added.
     func close() {
         monitor.locked {
             isClosed = true
@@ -50,7 +50,7 @@ final class StretchQueue: @unchecked Sendable {  // Mutable state is used only i
     /// Ends the work at once.
     func stop() { end(ToolError(.interrupted, file: "", "the work was ended")) }
 
-    /// Ends the work after an error in a stretch, unless there was one in a stretch before it.
+    /// Ends the work after an error in a work unit, unless there was one in a work unit before it.
     func fail(_ error: ToolError, at number: Int) {
         guard (try? awaitTurn(of: number)) != nil else { return }
         end(error)
@@ -63,19 +63,19 @@ final class StretchQueue: @unchecked Sendable {  // Mutable state is used only i
         }
     }
 
-    /// Waits for the next stretch; nil if there will be none.
-    func take() -> (number: Int, stretch: WorkUnit)? {
+    /// Waits for the next work unit; nil if there will be none.
+    func take() -> (number: Int, unit: WorkUnit)? {
         monitor.locked {
-            while takenCount == stretches.count, !isClosed, failure == nil { monitor.wait() }
-            guard failure == nil, takenCount < stretches.count, let stretch = stretches[takenCount] else { return nil }
-            stretches[takenCount] = nil
+            while takenCount == units.count, !isClosed, failure == nil { monitor.wait() }
+            guard failure == nil, takenCount < units.count, let unit = units[takenCount] else { return nil }
+            units[takenCount] = nil
             takenCount += 1
-            meter?.add(stretch.byteCount)
-            return (takenCount - 1, stretch)
+            meter?.add(unit.byteCount)
+            return (takenCount - 1, unit)
         }
     }
 
-    /// Waits until the output of all earlier stretches is passed on.
+    /// Waits until the output of all earlier work units is passed on.
     ///
     /// - Throws: The error that ended the work.
     func awaitTurn(of number: Int) throws(ToolError) {
@@ -85,7 +85,7 @@ final class StretchQueue: @unchecked Sendable {  // Mutable state is used only i
         }
     }
 
-    /// Waits for the turn of this stretch, and gives the turn to the next one.
+    /// Waits for the turn of this work unit, and gives the turn to the next one.
     func endTurn(of number: Int) throws(ToolError) {
         try awaitTurn(of: number)
         monitor.locked {

@@ -5,7 +5,7 @@ import ToolArguments
 ///
 /// In a table without an index, the proof reads all rows, and it would do so for each transaction. Nothing in such a table connects its rows,
 /// neither a unique key nor a foreign key. So an INSERT stores the same values whenever it is executed, and the run need not read them again.
-struct Rehearsal {
+struct TrialRun {
     /// About so many rows are read in the time that it takes to insert one and to roll it back.
     private static let readsPerInsert: UInt64 = 200
 
@@ -15,7 +15,7 @@ struct Rehearsal {
 
     init() {}
 
-    /// Chooses the tables for which a rehearsal takes less time than the proofs of their transactions.
+    /// Chooses the tables for which a trial run takes less time than the proofs of their transactions.
     init(_ survey: Survey, on target: Target) throws(ToolError) {
         for (name, deleted) in survey.keylessDeletions where deleted.transactions > 1 {
             let isNamed = "TABLE_SCHEMA=\(Target.quoted(name.database)) AND TABLE_NAME=\(Target.quoted(name.table))"
@@ -29,7 +29,7 @@ struct Rehearsal {
         }
     }
 
-    /// Whether the rows of an event are proved in the rehearsal.
+    /// Whether the rows of an event are proved in the trial run.
     func covers(_ table: UndoTable, _ event: RowsEvent) -> Bool {
         !tables.isEmpty && event.action == .delete && tables.contains(TableName(database: table.map.database, table: table.map.table))
     }
