@@ -14,7 +14,37 @@ let settings: [SwiftSetting] =
 
 let cSettings: [CSetting] = isDependency ? [] : [.treatAllWarnings(as: .error)]
 
-let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
+let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
+let httpClient = Target.Dependency.product(name: "AsyncHTTPClient", package: "async-http-client")
+let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
+let hummingbirdCore = Target.Dependency.product(name: "HummingbirdCore", package: "hummingbird")
+let hummingbirdTesting = Target.Dependency.product(name: "HummingbirdTesting", package: "hummingbird")
+let hummingbirdTLS = Target.Dependency.product(name: "HummingbirdTLS", package: "hummingbird")
+let lifecycle = Target.Dependency.product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
+let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
+let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
+let nioEmbedded = Target.Dependency.product(name: "NIOEmbedded", package: "swift-nio")
+let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
+let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
+let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
+let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
+let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
+let unixSignals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
+let yams = Target.Dependency.product(name: "Yams", package: "Yams")
+
+let pageFiles = ["index.html", "page.css", "elements.js", "api.js", "charts.js", "topology.js", "sections.js", "page.js"]
+
+func module(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil, resources: [Resource]? = nil) -> Target {
+    .target(name: name, dependencies: dependencies, path: path, resources: resources, swiftSettings: settings)
+}
+
+func program(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .executableTarget(name: name, dependencies: dependencies, swiftSettings: settings)
+}
+
+func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
+    .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: settings)
+}
 
 let package = Package(
     name: "kingbus",
@@ -30,265 +60,195 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", .upToNextMinor(from: "1.16.2")),
         .package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2")),
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.6")),
-        .package(url: "https://github.com/hummingbird-project/hummingbird", .upToNextMinor(from: "2.28.1")),
+        .package(url: "https://github.com/hummingbird-project/hummingbird", .upToNextMinor(from: "2.28.1"), traits: []),
         .package(url: "https://github.com/jpsim/Yams", .upToNextMinor(from: "6.2.2")),
         .package(url: "https://github.com/swift-server/async-http-client", .upToNextMinor(from: "1.37.0")),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", .upToNextMinor(from: "2.13.0")),
         .package(url: "https://github.com/swiftlang/swift-subprocess", .upToNextMinor(from: "1.0.2"), traits: []),
     ],
+    // A target imports only targets that stand before it.
     targets: [
+        // MARK: - C
+
+        // CRC-32 and CRC-32C with the processor's instructions.
         .target(name: "CChecksums", cSettings: cSettings),
+        // OpenSSL's hashes, ciphers and keys.
         .systemLibrary(name: "CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        // The functions of glibc that give freed memory back to the system.
         .systemLibrary(name: "CMalloc"),
+        // gzip files, and zlib in connections and in MariaDB's events.
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        // zstd in files, connections, transactions and the archive.
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
-        .target(name: "Common", dependencies: ["CChecksums", "CLibcrypto", "CZlib", "CZstd"], swiftSettings: settings),
-        // The decoders of Common for other packages, under a name that says where they are from.
-        .target(name: "KingbusBinlog", dependencies: ["Common"], swiftSettings: settings),
-        .target(name: "Raft", swiftSettings: settings),
-        .target(name: "Log", dependencies: ["Common"], swiftSettings: settings),
-        .target(
-            name: "ObjectStore",
-            dependencies: [
-                "CLibcrypto", "Common", "MySQLClient",
-                .product(name: "AsyncHTTPClient", package: "async-http-client"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+
+        // MARK: - The library for other packages. Only these targets have public declarations.
+
+        // The codec of binlogs: bytes, events, GTID sets, rows and the definitions of tables.
+        module("Common", ["CChecksums", "CLibcrypto", "CZlib", "CZstd"]),
+        // MySQL's client/server protocol without IO: packets, logins, commands, results, and the SQL that replicas send.
+        module("MySQLWire", ["CLibcrypto", "CZlib", "CZstd", "Common"]),
+        // The format of Kingbus's own log: entries, segments, their indexes, and the replicated state with all settings.
+        module("LogFormat", ["CLibcrypto", "Common", "MySQLWire"]),
+        // Reads the row changes of binlog files, and exports the three modules before it.
+        module("KingbusBinlog", ["Common", "LogFormat", "MySQLWire"]),
+
+        // MARK: - Parts of several programs
+
+        // Consensus without IO and clock.
+        module("Raft", []),
+        // The log on a disk: segment files, recovery, repair, and the thread that writes.
+        module("LogStore", ["Common", "LogFormat"]),
+        // TCP connections, name lookups, and the reasons why they fail.
+        module("Network", ["Common", nioCore, nioPosix, nioSSL]),
+        // What a program needs from its process: stderr, progress, password prompts and output files.
+        module("Terminal", ["Common"]),
+        // The rules of all command lines: errors in one line, and no password in the list of processes.
+        module("ToolArguments", ["Common", "Terminal", argumentParser]),
+        // A client of MySQL servers, what a server reports about itself, and what Kingbus needs from it.
+        module("MySQLClient", ["Common", "LogFormat", "MySQLWire", "Network", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
+        // Named objects in S3 or in a folder.
+        module("ObjectStore", ["CLibcrypto", "Common", "Network", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+        // The archive's objects: names, compression, encryption and the catalog.
+        module("Archive", ["CLibcrypto", "CZstd", "Common", "LogFormat", "LogStore", "ObjectStore"]),
+        // The bodies of the nodes' HTTP API, and a client.
+        module("ClusterAPI", ["Common", "LogFormat", "MySQLWire", "Network", "Terminal", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+        // Files, data directories, archives and servers as inputs of the tools, with their filters and options.
+        module(
+            "BinlogInput",
+            ["Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Terminal", argumentParser]),
+
+        // MARK: - Parts of the node
+
+        // Errors, log lines, secrets, and the audit of changes.
+        module("NodeBase", ["CLibcrypto", "Common", "LogFormat", "MySQLWire", "Terminal", logging, nioCore, nioSSL]),
+        // Runs Raft on the log, makes entries, and shows what is committed.
+        module("NodeConsensus", ["Common", "LogFormat", "LogStore", "NodeBase", "Raft", logging, nioCore]),
+        // The connections between members, and their protocol.
+        module(
+            "NodePeers",
+            [
+                "Common", "LogFormat", "LogStore", "MySQLWire", "Network", "NodeBase", "NodeConsensus", "Raft", logging, nioCore, nioPosix,
+                nioSSL,
+            ]),
+        // Chooses a server, reads its binlog, and acknowledges commits.
+        module(
+            "NodeUpstream",
+            [
+                "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeBase", "NodeConsensus",
+                logging, nioCore, nioPosix, nioTLS,
+            ]),
+        // Writes the log to the archive, and opens the archive for the other parts.
+        module("NodeArchive", ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
+        // The MySQL port: connections, dumps, binlog files and SQL.
+        module(
+            "NodeServing",
+            [
+                "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeArchive", "NodeBase",
+                "NodeConsensus", "ObjectStore", logging, nioCore, nioPosix, nioSSL, nioTLS, lifecycle,
+            ]),
+        // Monitors the registered servers, replaces the primary, and undoes transactions of a former one.
+        module(
+            "NodeFailover",
+            [
+                "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeUpstream", logging,
+                nioCore, subprocess,
+            ]),
+        // The HTTP server: the table of routes, their description, and the live page.
+        module(
+            "NodeAdmin",
+            [
+                "CLibcrypto", "ClusterAPI", "Common", "LogStore", "Network", "NodeBase", hummingbird, hummingbirdCore, hummingbirdTLS,
+                logging, nioCore, nioHTTP1, nioSSL, lifecycle,
             ],
-            swiftSettings: settings
-        ),
-        .target(name: "Archive", dependencies: ["CLibcrypto", "CZstd", "Common", "Log", "ObjectStore"], swiftSettings: settings),
-        .target(
-            name: "MySQLClient",
-            dependencies: [
-                "Common", "ToolArguments",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "NIOTLS", package: "swift-nio"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeBase",
-            dependencies: [
-                "CLibcrypto", "Common", "MySQLClient", "ToolArguments",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeConsensus",
-            dependencies: [
-                "Common", "Log", "NodeBase", "Raft",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodePeers",
-            dependencies: [
-                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "Raft",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeUpstream",
-            dependencies: [
-                "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeServing",
-            dependencies: [
-                "Archive", "Common", "Log", "MySQLClient", "NodeArchive", "NodeBase", "NodeConsensus", "ObjectStore",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeArchive",
-            dependencies: [
-                "Archive", "Common", "Log", "NodeBase", "NodeConsensus", "ObjectStore",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeFailover",
-            dependencies: [
-                "Common", "Log", "MySQLClient", "NodeBase", "NodeConsensus", "NodeUpstream",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "Subprocess", package: "swift-subprocess"),
-            ],
-            swiftSettings: settings
-        ),
-        .target(
-            name: "NodeAdmin",
-            dependencies: [
-                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeBase",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HummingbirdTLS", package: "hummingbird"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            resources: ["index.html", "page.css", "elements.js", "api.js", "charts.js", "topology.js", "sections.js", "page.js"].map {
-                .embedInCode("Page/\($0)")
-            },
-            swiftSettings: settings
-        ),
-        .executableTarget(
-            name: "kingbus-node",
-            dependencies: [
-                "CLibcrypto", "ClusterAPI", "Common", "Log", "MySQLClient", "NodeAdmin", "NodeBase", "NodeConsensus", "NodeFailover",
-                "NodePeers", "NodeServing", "NodeUpstream", "Raft", "ToolArguments", "CMalloc", argumentParser,
-                "Archive", "NodeArchive", "ObjectStore",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-                .product(name: "Yams", package: "Yams"),
-            ],
-            swiftSettings: settings
-        ),
-        .executableTarget(
-            name: "kingbus-ctl",
-            dependencies: [
-                "Archive", "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ObjectStore", "ToolArguments",
-                argumentParser,
-                .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "ClusterAPI",
-            dependencies: [
-                "Common", "ToolArguments",
-                .product(name: "AsyncHTTPClient", package: "async-http-client"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                "MySQLClient",
-            ],
-            swiftSettings: settings
-        ),
-        .target(name: "ToolArguments", dependencies: ["Common", argumentParser], swiftSettings: settings),
-        .target(
-            name: "BinlogInput", dependencies: ["Archive", "Common", "Log", "MySQLClient", "ObjectStore", "ToolArguments", argumentParser],
-            swiftSettings: settings),
-        .target(
-            name: "FilterArguments", dependencies: ["Archive", "BinlogInput", "Common", "ObjectStore", "ToolArguments", argumentParser],
-            swiftSettings: settings),
-        .executableTarget(
-            name: "binlog-inspect",
-            dependencies: ["BinlogInput", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser],
-            swiftSettings: settings),
-        .executableTarget(
-            name: "flashback",
-            dependencies: [
-                "Archive", "BinlogInput", "ClusterAPI", "Common", "FilterArguments", "Log", "MySQLClient", "ToolArguments", argumentParser,
-                .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "CommonTests", dependencies: ["Common", "KingbusBinlog", "CChecksums", "CZlib", "CZstd", "TestSupport"],
-            exclude: ["Corpus"],
-            swiftSettings: settings),
-        .testTarget(name: "RaftTests", dependencies: ["Raft"], exclude: ["Tables"], swiftSettings: settings),
-        .testTarget(
-            name: "NodeTests",
-            dependencies: [
-                "kingbus-node", "ClusterAPI", "Common", "Log", "MySQLClient", "Raft", "TestSupport", argumentParser,
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeServing", "NodeFailover", "NodeAdmin", "NodeArchive",
-                "Archive", "ObjectStore",
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "HummingbirdTesting", package: "hummingbird"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "Yams", package: "Yams"),
-            ],
-            swiftSettings: settings
-        ),
-        .testTarget(
-            name: "IntegrationTests",
-            dependencies: [
-                "Archive", "BinlogInput", "Common", "CZlib", "Log", "ObjectStore", "TestSupport", .product(name: "Yams", package: "Yams"),
-            ],
-            exclude: ["Clients/Python", "Inspection/SQL"], swiftSettings: settings),
-        .testTarget(
-            name: "ArchiveTests", dependencies: ["Archive", "Common", "Log", "ObjectStore", "TestSupport"], swiftSettings: settings),
-        .testTarget(name: "LogTests", dependencies: ["Common", "Log", "TestSupport"], swiftSettings: settings),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: [
-                "kingbus-node", "Common", "Log", "Raft", "TestSupport",
-                "NodeBase", "NodeConsensus", "NodePeers", "NodeUpstream", "NodeFailover",
-                "Archive", "NodeArchive", "ObjectStore",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-            ],
-            swiftSettings: settings
-        ),
-        .testTarget(
-            name: "ObjectStoreTests",
-            dependencies: [
-                "ObjectStore", "TestSupport",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: settings),
-        .testTarget(name: "MySQLClientTests", dependencies: ["Common", "MySQLClient", "TestSupport"], swiftSettings: settings),
-        .target(name: "TestSupport", dependencies: ["Common", "Log", "ObjectStore"], path: "Tests/TestSupport", swiftSettings: settings),
-        .testTarget(
-            name: "InspectTests",
-            dependencies: [
-                "binlog-inspect", "BinlogInput", "Common", "FilterArguments", "Log", "TestSupport", "ToolArguments", argumentParser,
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "FlashbackTests",
-            dependencies: ["flashback", "BinlogInput", "Common", "FilterArguments", "TestSupport", "ToolArguments", argumentParser],
-            swiftSettings: settings),
-        .testTarget(
-            name: "CtlTests",
-            dependencies: [
-                "kingbus-ctl", "ClusterAPI", "Common", "TestSupport", "ToolArguments",
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
+            resources: pageFiles.map { .embedInCode("Page/\($0)") }),
+
+        // MARK: - Programs
+
+        // The server. It reads the options, and creates, connects and stops the parts.
+        program(
+            "kingbus-node",
+            [
+                "Archive", "CLibcrypto", "CMalloc", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network",
+                "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeServing", "NodeUpstream",
+                "ObjectStore", "Raft", "Terminal", "ToolArguments", argumentParser, logging, nioCore, nioPosix, nioSSL, lifecycle,
+                unixSignals, yams,
+            ]),
+        // Shows and administers a cluster.
+        program(
+            "kingbus-ctl",
+            [
+                "Archive", "BinlogInput", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network",
+                "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
+            ]),
+        // Prints, searches and verifies binlogs.
+        program(
+            "binlog-inspect",
+            ["BinlogInput", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "ToolArguments", argumentParser]),
+        // Undoes row changes.
+        program(
+            "flashback",
+            [
+                "Archive", "BinlogInput", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal",
+                "ToolArguments", argumentParser, nioCore, nioPosix,
+            ]),
+
+        // MARK: - Tests
+
+        // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
+        module("TestSupport", ["Common", "LogFormat", "LogStore", "ObjectStore"], path: "Tests/TestSupport"),
+        // The library, with bytes that real servers have written.
+        tests(
+            "CommonTests",
+            ["CChecksums", "CZlib", "CZstd", "Common", "KingbusBinlog", "LogFormat", "MySQLWire", "TestSupport"],
+            exclude: ["Corpus"]),
+        // Raft, with tables and scenarios.
+        tests("RaftTests", ["Raft"], exclude: ["Tables"]),
+        // The log, on a disk that crashes at every byte.
+        tests("LogTests", ["Common", "LogFormat", "LogStore", "TestSupport"]),
+        // The client, with a scripted server.
+        tests("MySQLClientTests", ["Common", "MySQLClient", "MySQLWire", "TestSupport"]),
+        // S3 and folders as stores.
+        tests("ObjectStoreTests", ["ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
+        // The archive's objects, in a store in memory.
+        tests("ArchiveTests", ["Archive", "Common", "LogFormat", "LogStore", "ObjectStore", "TestSupport"]),
+        // The parts of a node on embedded event loops, and the manual against the code.
+        tests(
+            "NodeTests",
+            [
+                "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeAdmin",
+                "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeServing", "NodeUpstream", "ObjectStore",
+                "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird, hummingbirdTesting, logging, nioCore,
+                nioEmbedded, nioPosix, nioSSL, lifecycle, yams,
+            ]),
+        // Whole clusters on simulated disks, networks and clocks.
+        tests(
+            "SimulationTests",
+            [
+                "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase", "NodeConsensus",
+                "NodeFailover", "NodePeers", "NodeUpstream", "ObjectStore", "Raft", "TestSupport", "kingbus-node", logging, nioCore,
+                nioEmbedded,
+            ]),
+        // kingbus-ctl, with scripted answers.
+        tests(
+            "CtlTests",
+            [
+                "ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Terminal", "TestSupport", "ToolArguments", "kingbus-ctl",
+                argumentParser, nioHTTP1,
+            ]),
+        // binlog-inspect, with small files.
+        tests(
+            "InspectTests",
+            [
+                "BinlogInput", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "TestSupport", "ToolArguments",
+                "binlog-inspect", argumentParser,
+            ]),
+        // flashback, with small files.
+        tests("FlashbackTests", ["BinlogInput", "Common", "LogFormat", "Terminal", "TestSupport", "flashback", argumentParser]),
+        // The programs, with real MySQL and MariaDB servers.
+        tests(
+            "IntegrationTests",
+            ["Archive", "BinlogInput", "CZlib", "Common", "LogFormat", "LogStore", "MySQLWire", "ObjectStore", "TestSupport", yams],
+            exclude: ["Clients/Python", "Inspection/SQL"]),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -1,7 +1,8 @@
-import Log
+import LogStore
 
 @testable import Archive
 @testable import Common
+@testable import LogFormat
 
 /// Names of objects, timeline.json and key files. What was read must come back from what is written of it.
 ///

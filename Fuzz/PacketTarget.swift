@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// What comes over a connection: both sides of a login, commands, answers, framing, SQL and the addresses that users write.
 ///

@@ -1,5 +1,6 @@
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// Reads the events of a binlog file one after the other, whatever their size. Only the beginning of an event needs memory.
 ///

@@ -1,6 +1,6 @@
-import Common
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 /// The marks of a segment's ``TimeIndex`` that a walk has not passed yet.
 struct RemainingMarks {

@@ -1,5 +1,6 @@
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// The last entries of a log that were read. All files of the log share this object, so that a missing entry between two files is found.
 package final class EntryProgress {

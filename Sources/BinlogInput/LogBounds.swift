@@ -1,7 +1,8 @@
 import Common
 import Glibc
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 /// The last entry of a data directory that may be printed, and the last one that is known to have been durable.
 package struct LogBounds: Sendable {

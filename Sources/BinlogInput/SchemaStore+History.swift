@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// The former definitions of tables. The schema itself has only the definitions of today.
 extension SchemaStore {

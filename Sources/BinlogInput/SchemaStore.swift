@@ -1,7 +1,8 @@
 import Common
 import Glibc
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// The tables of `--schema`. They have information that a binlog may lack: names and types of columns, triggers and foreign keys.
 ///

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// The state of the log before a segment, from the first entry of the segment.
 struct SegmentBase {

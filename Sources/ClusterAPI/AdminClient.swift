@@ -1,12 +1,12 @@
 import AsyncHTTPClient
 import Common
 import Glibc
-import MySQLClient
 import NIOCore
 import NIOHTTP1
 import NIOSSL
+import Network
 import Synchronization
-import ToolArguments
+import Terminal
 
 /// Sends requests to a cluster's HTTP API, through any of its nodes.
 ///

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// Everything that a cluster has committed: a transaction that is not in this set was not committed when the cluster was asked.
 ///

@@ -1,8 +1,8 @@
 import AsyncHTTPClient
 import Common
-import MySQLClient
 import NIOCore
 import NIOPosix
+import Network
 import Synchronization
 
 /// The HTTP clients for the nodes' addresses.

@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// A file that contains a password or a token. Secrets are never printed.
 package enum SecretFile {

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// Finds the transactions that have committed rows, in the order of their commits. It reads each one to its end, and decodes no rows.
 final class CommitFinder {

@@ -1,8 +1,8 @@
-import Common
+import MySQLWire
 
 /// Why a request to a server failed: the server, the reason, and a hint for the user. It never holds a password.
-public struct ClientError: Error, Hashable, Sendable {
-    public enum Code: Hashable, Sendable {
+package struct ClientError: Error, Hashable, Sendable {
+    package enum Code: Hashable, Sendable {
         /// The connection could not be established.
         case unreachable
         /// The server refused the login, with this number.
@@ -23,14 +23,14 @@ public struct ClientError: Error, Hashable, Sendable {
         case interrupted
     }
 
-    public var code: Code
+    package var code: Code
     /// `host:port`.
-    public var endpoint: String
+    package var endpoint: String
     /// The reason, as a phrase.
-    public var reason: String
-    public var hint: String?
+    package var reason: String
+    package var hint: String?
 
-    public init(_ code: Code, at endpoint: String, _ reason: String, hint: String? = nil) {
+    package init(_ code: Code, at endpoint: String, _ reason: String, hint: String? = nil) {
         self.code = code
         self.endpoint = endpoint
         self.reason = reason
@@ -38,7 +38,7 @@ public struct ClientError: Error, Hashable, Sendable {
     }
 
     /// Whether the same request may succeed a little later without a change by the user: the network fails, or the server restarts.
-    public var isTransient: Bool {
+    package var isTransient: Bool {
         switch code {
         case .unreachable, .closed, .silent: true
         case .refused(let code), .server(let code):
@@ -49,5 +49,5 @@ public struct ClientError: Error, Hashable, Sendable {
 }
 
 extension ClientError: CustomStringConvertible {
-    public var description: String { "\(endpoint): \(reason)" + (hint.map { "; \($0)" } ?? "") }
+    package var description: String { "\(endpoint): \(reason)" + (hint.map { "; \($0)" } ?? "") }
 }

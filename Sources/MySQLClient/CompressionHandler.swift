@@ -1,4 +1,4 @@
-import Common
+import MySQLWire
 import NIOCore
 
 /// Compresses what the next handler sends, and gives it the plain packets of what is received: ``PacketCompressor`` in a pipeline.
@@ -8,11 +8,11 @@ import NIOCore
 /// A few bytes may expand to many. They are therefore expanded only when the next handler asks to read, one piece for each read, as a
 /// socket would give them. The channel must have `autoRead`. If the other side closes the connection, bytes that were not asked for are
 /// dropped.
-public final class CompressionHandler: ChannelDuplexHandler {
-    public typealias InboundIn = ByteBuffer
-    public typealias InboundOut = ByteBuffer
-    public typealias OutboundIn = ByteBuffer
-    public typealias OutboundOut = ByteBuffer
+package final class CompressionHandler: ChannelDuplexHandler {
+    package typealias InboundIn = ByteBuffer
+    package typealias InboundOut = ByteBuffer
+    package typealias OutboundIn = ByteBuffer
+    package typealias OutboundOut = ByteBuffer
 
     /// Packets of a server are collected until they have so many bytes.
     private static let joinedBytes = 256 << 10
@@ -25,7 +25,7 @@ public final class CompressionHandler: ChannelDuplexHandler {
     private var isClosed = false
 
     /// - Parameter isClient: whether this side sends the commands. Each write then holds whole commands.
-    public init(_ compression: PacketCompression, isClient: Bool) {
+    package init(_ compression: PacketCompression, isClient: Bool) {
         compressor = PacketCompressor(compression)
         self.isClient = isClient
     }
@@ -36,23 +36,23 @@ public final class CompressionHandler: ChannelDuplexHandler {
     ///   - next: the connection's own handler. This one is inserted before it.
     ///   - received: bytes after the login, which are already compressed. They are passed on at the end of the current read.
     /// - Throws: `ChannelError` if the connection has ended.
-    public func begin(before next: ChannelHandlerContext, with received: [UInt8]) throws {
+    package func begin(before next: ChannelHandlerContext, with received: [UInt8]) throws {
         compressor.feed(received.span.bytes)
         try next.pipeline.syncOperations.addHandler(self, position: .before(next.handler))
     }
 
     /// See ``PacketCompressor/isStreaming``.
-    public var isStreaming: Bool {
+    package var isStreaming: Bool {
         get { compressor.isStreaming }
         set { compressor.isStreaming = newValue }
     }
 
     /// See ``PacketCompressor/restartCount(at:)``.
-    public func restartCount(at sequence: UInt8) { compressor.restartCount(at: sequence) }
+    package func restartCount(at sequence: UInt8) { compressor.restartCount(at: sequence) }
 
     // MARK: - Sending
 
-    public func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+    package func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         let plain = unwrapOutboundIn(data)
         // An empty write only completes when the writes before it have.
         guard plain.readableBytes > 0 else { return context.write(data, promise: promise) }
@@ -63,25 +63,25 @@ public final class CompressionHandler: ChannelDuplexHandler {
         context.write(wrapOutboundOut(ByteBuffer(bytes: packed)), promise: promise)
     }
 
-    public func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+    package func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         isClosed = true
         context.close(mode: mode, promise: promise)
     }
 
     // MARK: - Receiving
 
-    public func read(context: ChannelHandlerContext) {
+    package func read(context: ChannelHandlerContext) {
         isWanted = true
         deliver(context)
     }
 
-    public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         unwrapInboundIn(data).withUnsafeReadableBytes { compressor.feed(RawSpan(_unsafeBytes: $0)) }
         // A large packet can take longer than the time limit for a silent server. This shows the next handler that the server is alive.
         context.fireChannelRead(wrapInboundOut(ByteBuffer()))
     }
 
-    public func channelReadComplete(context: ChannelHandlerContext) { deliver(context) }
+    package func channelReadComplete(context: ChannelHandlerContext) { deliver(context) }
 
     /// Passes on complete packets for as long as the next handler asks for more, and then lets the socket be read.
     private func deliver(_ context: ChannelHandlerContext) {

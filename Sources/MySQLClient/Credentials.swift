@@ -1,6 +1,7 @@
 import Common
 import Glibc
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// The user and the password for a server, from all the places that MySQL's own tools read.
 ///
@@ -10,19 +11,19 @@ import ToolArguments
 ///
 /// The password comes from the first of these that has one: `--password-file`, the URL, `MYSQL_PWD`, `KINGBUS_UPSTREAM_PASSWORD`,
 /// `~/.my.cnf`, the terminal. The user comes from the URL, or from `~/.my.cnf`.
-public struct Credentials: Sendable {
+package struct Credentials: Sendable {
     /// The URL with a user, and without a password.
-    public var url: MySQLURL
+    package var url: MySQLURL
     /// Nil for none.
-    public var password: SecretBytes?
+    package var password: SecretBytes?
     /// A warning for the user.
-    public var warning: String?
+    package var warning: String?
 
     /// - Parameters:
     ///   - passwordFile: the value of `--password-file`.
     ///   - asks: whether the user may be asked.
     /// - Throws: ``ClientError`` with the code `refused` if a login cannot be tried.
-    public init(for url: MySQLURL, passwordFile: String? = nil, asks: Bool = true) throws(ClientError) {
+    package init(for url: MySQLURL, passwordFile: String? = nil, asks: Bool = true) throws(ClientError) {
         let home = getenv("HOME").map { String(cString: $0) }
         let variable = getenv("MYSQL_PWD") ?? getenv("KINGBUS_UPSTREAM_PASSWORD")
         try self.init(

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// Finds the content of the server's files in the bytes of a dump, without IO. It splits packets into events, and leaves out heartbeats and
 /// other events that exist only on the connection.

@@ -1,9 +1,10 @@
 import Common
+import MySQLWire
 
 /// Which part of a server's binlog to send, and how.
-public struct DumpRequest: Hashable, Sendable {
+package struct DumpRequest: Hashable, Sendable {
     /// The beginning of the dump.
-    public enum Start: Hashable, Sendable {
+    package enum Start: Hashable, Sendable {
         /// An event at this offset of a file; the first event is at 4. An empty name is the server's first file.
         case file(String, position: UInt64)
         /// All transactions that are not in the set. For MySQL with gtid_mode=ON, and Kingbus.
@@ -12,18 +13,18 @@ public struct DumpRequest: Hashable, Sendable {
         case mariaDB(behind: MariaDBGTIDPosition)
     }
 
-    public var start: Start
+    package var start: Start
     /// Whether to wait for more at the end of the last file.
-    public var follows: Bool
+    package var follows: Bool
     /// The server id of the dump. A server ends an older dump with the same number. The default is therefore a random number from the upper
     /// half; a dump that does not follow has none, like mysqlbinlog.
-    public var serverID: UInt32
+    package var serverID: UInt32
     /// The interval of heartbeats from an idle server. If nothing comes for ``silentHeartbeats`` intervals, the dump ends.
-    public var heartbeatMilliseconds: UInt64 = 10_000
+    package var heartbeatMilliseconds: UInt64 = 10_000
 
     static let silentHeartbeats: UInt64 = 4
 
-    public init(_ start: Start, follows: Bool, serverID: UInt32? = nil) {
+    package init(_ start: Start, follows: Bool, serverID: UInt32? = nil) {
         self.start = start
         self.follows = follows
         self.serverID = serverID ?? (follows ? UInt32.random(in: 1 << 31...UInt32.max - 1) : 0)
@@ -55,12 +56,12 @@ public struct DumpRequest: Hashable, Sendable {
 }
 
 /// A position in a server's binlog files.
-public struct BinlogPosition: Hashable, Sendable {
-    public var file: String
+package struct BinlogPosition: Hashable, Sendable {
+    package var file: String
     /// The offset in the file.
-    public var offset: UInt64
+    package var offset: UInt64
 
-    public init(file: String, offset: UInt64) {
+    package init(file: String, offset: UInt64) {
         self.file = file
         self.offset = offset
     }

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import NIOCore
 
 /// A dump that is read like the server's files: their bytes from the magic number on, one file after the other.
@@ -11,7 +12,7 @@ import NIOCore
 /// Heartbeats, and ROTATE events that the server creates for the connection, are left out. If a dump begins inside a file, or leaves out
 /// transactions, the positions in the events still are those in the file. Bytes that are not read wait at the server, so that memory is
 /// bounded, however large an event is.
-public final class DumpStream {
+package final class DumpStream {
     /// How long the server waits if the dump is not read.
     private static let writeTimeoutSeconds = 86_400
 
@@ -49,7 +50,7 @@ public final class DumpStream {
     /// Asks for the dump. The connection belongs to the stream from now on.
     ///
     /// - Throws: ``ClientError`` if the server refuses a command before the dump. If it refuses the dump, the first read throws.
-    public convenience init(_ request: DumpRequest, on connection: MySQLConnection) throws(ClientError) {
+    package convenience init(_ request: DumpRequest, on connection: MySQLConnection) throws(ClientError) {
         try self.init(request, on: connection, after: nil)
     }
 
@@ -99,7 +100,7 @@ public final class DumpStream {
     }
 
     /// Whether a read would have to wait for the server.
-    public var isIdle: Bool {
+    package var isIdle: Bool {
         if case .none = pending {
             return failure == nil && next == nil && !hasEnded && scanned == chunk.readableBytes && connection.isIdle
         }
@@ -107,11 +108,11 @@ public final class DumpStream {
     }
 
     /// Ends the waiting of this stream's thread. Another thread calls this.
-    public var interrupter: MySQLConnection.Interrupter { connection.interrupter }
+    package var interrupter: MySQLConnection.Interrupter { connection.interrupter }
 
     /// Skips the rest of the current file and moves to the next one. Returns the position of its first event, or nil at the end of a dump
     /// that does not follow.
-    public func nextFile() throws(ClientError) -> BinlogPosition? {
+    package func nextFile() throws(ClientError) -> BinlogPosition? {
         pending = .none
         while next == nil {
             if hasEnded { return nil }
@@ -126,7 +127,7 @@ public final class DumpStream {
     /// Reads as many bytes of the current file as are there and fit. It only waits for the first one.
     ///
     /// - Returns: 0 at the end of the file.
-    public func read(into target: UnsafeMutableRawBufferPointer) throws(ClientError) -> Int {
+    package func read(into target: UnsafeMutableRawBufferPointer) throws(ClientError) -> Int {
         var count = 0
         while count < target.count, isInFile {
             let copied = copyPending(into: UnsafeMutableRawBufferPointer(rebasing: target[count...]))

@@ -1,10 +1,11 @@
 import Common
+import MySQLWire
 
 extension MySQLConnection {
     private static let systemDatabases = "'mysql', 'sys', 'performance_schema', 'information_schema'"
 
     /// The tables that the server has now and the user may see, without the server's own tables.
-    public func databaseSchema() throws(ClientError) -> DatabaseSchema {
+    package func databaseSchema() throws(ClientError) -> DatabaseSchema {
         // Names and labels are sent unchanged, whatever the server's default character set is.
         try query("SET NAMES utf8mb4")
         // A server may hide the primary keys that it has generated, but its binlog has them. MariaDB prints the names in expressions in

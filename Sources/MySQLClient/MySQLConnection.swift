@@ -1,5 +1,7 @@
 import Common
+import MySQLWire
 import NIOCore
+import Network
 
 /// A connection of a command-line tool to a MySQL or MariaDB server, or to a Kingbus node. One plain thread uses it, and waits for answers.
 ///
@@ -8,48 +10,48 @@ import NIOCore
 ///     print(result.text(row: 0, column: 0) ?? "NULL")
 ///
 /// The connection closes when the last reference to it is released.
-public final class MySQLConnection {
-    public struct Options: Sendable {
+package final class MySQLConnection {
+    package struct Options: Sendable {
         /// The time limit for connecting, which begins after the lookup of the host's name. The login has the same time again.
-        public var connectTimeoutMilliseconds: UInt64 = 10_000
+        package var connectTimeoutMilliseconds: UInt64 = 10_000
         /// See ``Connector/lookupTimeout``.
         package var lookupTimeout: TimeAmount = Connector.defaultLookupTimeout
         /// The time limit for the whole answer to a query.
-        public var answerTimeoutMilliseconds: UInt64 = 60_000
+        package var answerTimeoutMilliseconds: UInt64 = 60_000
         /// The most bytes that the answer to a query may have.
-        public var maxResultBytes = 64 << 20
+        package var maxResultBytes = 64 << 20
         /// What the server shows about the connection (`program_name` in performance_schema.session_connect_attrs).
-        public var programName = "kingbus"
+        package var programName = "kingbus"
         /// Whether the answer to an UPDATE counts all rows that it finds, and not only those that it changes.
-        public var countsFoundRows = false
+        package var countsFoundRows = false
         /// Called when the server's first packet arrives: its greeting, or an error. The login can still fail.
-        public var onGreeting: @Sendable () -> Void = {}
+        package var onGreeting: @Sendable () -> Void = {}
         /// If it is set, the greeting has this time limit, and the rest of the login has that of an answer.
         package var greetingTimeoutMilliseconds: UInt64?
         /// Ends the login, and all later waiting, from another thread.
         package var stopper: Stopper?
 
-        public init() {}
+        package init() {}
     }
 
     /// Ends a connection, and all waiting for it, from another thread.
-    public struct Interrupter: Sendable {
+    package struct Interrupter: Sendable {
         fileprivate let channel: ServerChannel
 
         /// A thread that waits now or later gets the error ``ClientError/Code/interrupted``.
-        public func interrupt() { channel.interrupt() }
+        package func interrupt() { channel.interrupt() }
     }
 
     /// The version in the server's greeting.
-    public var serverVersion: String { handshake.serverVersion }
-    public var isMariaDB: Bool { serverVersion.lowercased().contains("mariadb") }
+    package var serverVersion: String { handshake.serverVersion }
+    package var isMariaDB: Bool { serverVersion.lowercased().contains("mariadb") }
     /// The connection's number on the server.
-    public var connectionID: UInt32 { handshake.connectionID }
+    package var connectionID: UInt32 { handshake.connectionID }
     /// Whether the connection is encrypted.
-    public private(set) var isEncrypted = false
+    package private(set) var isEncrypted = false
     /// `host:port`.
-    public var endpoint: String { channel.endpoint }
-    public var interrupter: Interrupter { Interrupter(channel: channel) }
+    package var endpoint: String { channel.endpoint }
+    package var interrupter: Interrupter { Interrupter(channel: channel) }
 
     /// The time limit for the whole answer to a query, from ``Options`` at first.
     package var answerTimeoutMilliseconds: UInt64
@@ -70,7 +72,7 @@ public final class MySQLConnection {
     /// - Parameters:
     ///   - url: the password in it is not used; see ``Credentials``.
     ///   - password: nil for none.
-    public init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
+    package init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
         self.url = url
         self.options = options
         answerTimeoutMilliseconds = options.answerTimeoutMilliseconds
@@ -105,7 +107,7 @@ public final class MySQLConnection {
     ///
     /// - Throws: ``ClientError``, with the code `server` if the server refuses the statement. The connection can then still be used.
     @discardableResult
-    public func query(_ sql: String) throws(ClientError) -> ResultSet {
+    package func query(_ sql: String) throws(ClientError) -> ResultSet {
         switch try answer(to: sql) {
         case .ok: return ResultSet(columns: [])
         case .rows(let result): return result
@@ -120,7 +122,7 @@ public final class MySQLConnection {
     }
 
     /// The answer of a server to a statement.
-    public enum Answer: Hashable, Sendable {
+    package enum Answer: Hashable, Sendable {
         case ok(OKPacket)
         case rows(ResultSet)
         case refused(ErrorPacket)
@@ -133,7 +135,7 @@ public final class MySQLConnection {
     ///
     /// - Parameter take: gets the index of a statement in the batch and its answer, in order.
     /// - Throws: ``ClientError`` if an answer does not come. It is then not known whether that statement and the later ones were executed.
-    public func run(_ batch: borrowing StatementBatch, _ take: (Int, Answer) -> Void) throws(ClientError) {
+    package func run(_ batch: borrowing StatementBatch, _ take: (Int, Answer) -> Void) throws(ClientError) {
         try run(batch, streamingFrom: .max, takeRow: { _, _ in }, take)
     }
 

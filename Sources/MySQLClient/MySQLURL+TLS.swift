@@ -1,11 +1,12 @@
-import Common
+import MySQLWire
 import NIOCore
 import NIOSSL
+import Network
 
 /// The meaning of a URL's `ssl-…` options, for every connection of Kingbus and its tools to a server.
 extension MySQLURL {
     /// Whether the login asks for TLS.
-    public var tlsMode: ClientHandshake.TLSMode {
+    package var tlsMode: ClientHandshake.TLSMode {
         switch sslMode {
         case .disabled: .disabled
         case .preferred: .preferred
@@ -18,7 +19,7 @@ extension MySQLURL {
     /// The files are read for each connection, so that new ones take effect.
     ///
     /// - Throws: ``TLSFileError`` if a file cannot be used.
-    public func makeTLSHandler() throws -> NIOSSLClientHandler {
+    package func makeTLSHandler() throws -> NIOSSLClientHandler {
         var configuration = TLSConfiguration.makeClientConfiguration()
         // Some servers do not answer when the client closes TLS, so the client does not wait long.
         configuration.shutdownTimeout = .milliseconds(200)
@@ -52,11 +53,11 @@ extension MySQLURL {
 }
 
 /// A file that a URL names for TLS, and that cannot be used.
-public struct TLSFileError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct TLSFileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The URL's option that names the file, such as `ssl-ca`.
-    public var option: String
-    public var file: String
-    public var reason: String
+    package var option: String
+    package var file: String
+    package var reason: String
 
-    public var description: String { "\(option)=\(file) cannot be used: \(reason)" }
+    package var description: String { "\(option)=\(file) cannot be used: \(reason)" }
 }

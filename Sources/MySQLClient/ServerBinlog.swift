@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The binlog of a server as one input: its files one after the other, up to the end, or without an end.
 ///
@@ -9,17 +10,17 @@ import Common
 ///
 /// If it follows the server, it continues after a lost connection exactly where it was: by GTIDs if the server has them, else by file and
 /// position.
-public final class ServerBinlog {
+package final class ServerBinlog {
     /// Which part of the binlog is wanted. If a server cannot leave out the rest, it is sent too.
-    public struct Wanted: Sendable {
+    package struct Wanted: Sendable {
         /// Begin with this file; empty for the server's first file.
-        public var file: String
+        package var file: String
         /// Only these transactions; nil for all.
-        public var included: GTIDSet?
+        package var included: GTIDSet?
         /// All transactions except these.
-        public var excluded: GTIDSet?
+        package var excluded: GTIDSet?
 
-        public init(file: String = "", included: GTIDSet? = nil, excluded: GTIDSet? = nil) {
+        package init(file: String = "", included: GTIDSet? = nil, excluded: GTIDSet? = nil) {
             self.file = file
             self.included = included
             self.excluded = excluded
@@ -49,14 +50,14 @@ public final class ServerBinlog {
     /// The beginning of the first dump.
     private let start: DumpRequest.Start
     /// The version in the server's greeting.
-    public private(set) var serverVersion: String
+    package private(set) var serverVersion: String
 
     /// - Parameters:
     ///   - url: the server and the user. Its password and its file are not used.
     ///   - serverID: the server id of the dump; see ``DumpRequest``.
     ///   - stopper: lets another thread end the reading.
     ///   - logLine: writes a line for the user when the connection is lost, and when it is established again.
-    public init(
+    package init(
         at url: MySQLURL, password: SecretBytes?, wanted: Wanted = Wanted(), follows: Bool, serverID: UInt32? = nil,
         options: MySQLConnection.Options = MySQLConnection.Options(), stopper: Stopper = Stopper(),
         logLine: @escaping (String) -> Void = { _ in }
@@ -80,15 +81,15 @@ public final class ServerBinlog {
     package var serverIdentity: String { server.identity }
 
     /// Whether a read would have to wait for the server.
-    public var isIdle: Bool { stream.isIdle }
+    package var isIdle: Bool { stream.isIdle }
 
     /// Like ``DumpStream/nextFile()``.
-    public func nextFile() throws(ClientError) -> BinlogPosition? {
+    package func nextFile() throws(ClientError) -> BinlogPosition? {
         try persistently { (stream) throws(ClientError) in try stream.nextFile() }
     }
 
     /// Like ``DumpStream/read(into:)``.
-    public func read(into target: UnsafeMutableRawBufferPointer) throws(ClientError) -> Int {
+    package func read(into target: UnsafeMutableRawBufferPointer) throws(ClientError) -> Int {
         try persistently { (stream) throws(ClientError) in try stream.read(into: target) }
     }
 

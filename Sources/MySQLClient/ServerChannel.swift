@@ -1,7 +1,9 @@
 import Common
 import Glibc
+import MySQLWire
 import NIOCore
 import NIOPosix
+import Network
 
 /// A TCP connection to a server. A plain thread reads it, and waits if it must. One thread serves the sockets of all connections.
 struct ServerChannel: Sendable {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// Statements that are sent to a server together: ``MySQLConnection/run(_:_:)``.
 ///
@@ -6,7 +7,7 @@ import Common
 ///     batch.append(Array("DELETE FROM t WHERE id=1".utf8).span.bytes)
 ///     batch.append(Array("DELETE FROM t WHERE id=2".utf8).span.bytes)
 ///     try connection.run(batch) { index, answer in print(index, answer) }
-public struct StatementBatch: Sendable {
+package struct StatementBatch: Sendable {
     private static let maxStatements = 128
     private static let maxBytes = 256 << 10
 
@@ -15,17 +16,17 @@ public struct StatementBatch: Sendable {
     /// The number of the first packet in the answer to each statement.
     private(set) var sequences: [UInt8] = []
 
-    public init() {}
+    package init() {}
 
     private var count: Int { sequences.count }
-    public var isEmpty: Bool { sequences.isEmpty }
+    package var isEmpty: Bool { sequences.isEmpty }
     /// Whether more statements would only delay the answers.
-    public var isFull: Bool { count >= Self.maxStatements || packets.count >= Self.maxBytes }
+    package var isFull: Bool { count >= Self.maxStatements || packets.count >= Self.maxBytes }
     /// The bytes to send.
     var packets: [UInt8] { writer.bytes }
 
     /// Adds a statement, in the connection's character set.
-    public mutating func append(_ statement: RawSpan) {
+    package mutating func append(_ statement: RawSpan) {
         payload.removeAll(keepingCapacity: true)
         payload.append(CommandByte.query.rawValue)
         payload.append(statement)
@@ -37,7 +38,7 @@ public struct StatementBatch: Sendable {
     }
 
     /// Removes the statements, and frees memory above `keptBytes`.
-    public mutating func removeAll(keeping keptBytes: Int) {
+    package mutating func removeAll(keeping keptBytes: Int) {
         writer.removeAll(keeping: keptBytes)
         if payload.capacity > keptBytes { payload = [] }
         sequences.removeAll(keepingCapacity: true)

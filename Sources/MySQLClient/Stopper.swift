@@ -1,7 +1,7 @@
 import Common
 
 /// Lets one thread end the waiting of another one, now or later, on any connection.
-public final class Stopper: Sendable {
+package final class Stopper: Sendable {
     private final class State: @unchecked Sendable {  // Used only inside the monitor.
         var isStopped = false
         var interrupter: MySQLConnection.Interrupter?
@@ -10,12 +10,12 @@ public final class Stopper: Sendable {
     private let monitor = Monitor()
     private let state = State()
 
-    public init() {}
+    package init() {}
 
-    public var isStopped: Bool { monitor.locked { state.isStopped } }
+    package var isStopped: Bool { monitor.locked { state.isStopped } }
 
     /// Ends the waiting. Any thread may call this, any number of times.
-    public func stop() {
+    package func stop() {
         monitor.locked {
             state.isStopped = true
             monitor.changed()
@@ -24,7 +24,7 @@ public final class Stopper: Sendable {
     }
 
     /// Waits. Returns false if the waiting was ended.
-    public func pause(milliseconds: UInt64) -> Bool {
+    package func pause(milliseconds: UInt64) -> Bool {
         let deadline = MonotonicTime.inMilliseconds(milliseconds)
         return monitor.locked {
             while !state.isStopped, monitor.wait(until: deadline) {}
@@ -33,7 +33,7 @@ public final class Stopper: Sendable {
     }
 
     /// From now on, the thread waits for this connection.
-    public func watch(_ connection: MySQLConnection) {
+    package func watch(_ connection: MySQLConnection) {
         monitor.locked {
             state.interrupter = connection.interrupter
             if state.isStopped { connection.interrupter.interrupt() }

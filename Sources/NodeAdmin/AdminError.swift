@@ -1,7 +1,7 @@
 import ClusterAPI
 import Hummingbird
 import Logging
-import MySQLClient
+import Network
 import NodeBase
 
 /// Why a request failed, as its sender reads it: `{"error":{"code","message","hint"}}`.

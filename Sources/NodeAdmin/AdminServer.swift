@@ -4,9 +4,9 @@ import Hummingbird
 import HummingbirdCore
 import HummingbirdTLS
 import Logging
-import MySQLClient
 import NIOCore
 import NIOSSL
+import Network
 import NodeBase
 import ServiceLifecycle
 

@@ -1,4 +1,4 @@
-import Log
+import LogStore
 
 /// Writes measurements in Prometheus's text exposition format, version 0.0.4.
 ///

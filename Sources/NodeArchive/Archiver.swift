@@ -1,7 +1,8 @@
 import Archive
 import Common
 import Glibc
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NodeConsensus
 

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// Creates the events that end an incomplete transaction, for standard tools such as mysqlbinlog that read the segment file.
 ///

@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import NodeBase
 
 /// A contiguous run of the upstream's bytes that becomes one entry.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Synchronization
 
 /// The committed state, for readers on other threads. It is a snapshot that a lock protects. Readers can be woken when there are new entries.

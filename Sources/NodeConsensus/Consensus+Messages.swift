@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import Raft

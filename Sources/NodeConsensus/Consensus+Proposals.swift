@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import NodeBase
@@ -309,7 +310,7 @@ extension Consensus {
     }
 
     /// Whether another member keeps up with the log. This is false if this node does not lead.
-    package func hasCaughtUp(_ member: Common.Member) -> Bool {
+    package func hasCaughtUp(_ member: LogFormat.Member) -> Bool {
         loop.preconditionInEventLoop()
         return raft.hasCaughtUp(memberID(member))
     }

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import Raft
 
 /// What `Raft` knows about an entry with a payload of this size.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// Creates entries with their index, term, chain and checksums. It keeps the state after the last appended entry, committed or not.
 package struct EntryFactory {

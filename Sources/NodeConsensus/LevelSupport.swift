@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import Raft
 
 /// The feature levels that the members of a cluster support, as far as a leader knows.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// One segment of the log, as far as purging depends on it.
 package struct LogPart: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import Raft
 
 /// The id of a data directory in `Raft`.
@@ -11,7 +11,7 @@ package func memberID(_ member: Member) -> MemberID { MemberID(name: member.name
 extension Configuration {
     /// The voters and the learners of a membership.
     init(_ membership: Membership) {
-        func members(_ roles: Common.Member.Role...) -> [MemberID] {
+        func members(_ roles: LogFormat.Member.Role...) -> [MemberID] {
             membership.members.filter { roles.contains($0.role) }.map(memberID(_:))
         }
         self.init(

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 extension SegmentCatalog {
     /// The segment that follows `segment`; nil after the last one.

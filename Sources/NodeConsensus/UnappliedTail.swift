@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import NIOCore
 
 /// The entries that are appended and not applied yet, with the completions of the proposals among them.

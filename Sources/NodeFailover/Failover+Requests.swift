@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import MySQLClient
 import NIOCore
 import NodeBase

@@ -1,8 +1,10 @@
 import Common
 import Glibc
-import Log
+import LogFormat
+import LogStore
 import Logging
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NodeBase
 import NodeConsensus

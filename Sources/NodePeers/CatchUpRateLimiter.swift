@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import NIOCore
 
 /// Limits how fast the leader sends old entries, which it must read from its disk, to one member. This leaves disk and network to new

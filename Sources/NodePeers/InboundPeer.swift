@@ -1,9 +1,9 @@
 import Common
-import Log
+import LogStore
 import Logging
-import MySQLClient
 import NIOCore
 import NIOSSL
+import Network
 import Raft
 
 /// A connection that another node has opened. This node only reads from it, and answers.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import NIOCore
 
 /// An entry whose payload arrives in pieces. The payload is kept in memory, or in a spool if it is large and a part of a transaction.

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// Decides whether a node that sends a hello is let in. The decision depends only on the hello and on this node's own state.
 package struct PeerAdmission: Hashable, Sendable {
@@ -15,7 +16,7 @@ package struct PeerAdmission: Hashable, Sendable {
     }
 
     var local: Peers.Local
-    var members: [Common.Member]
+    var members: [LogFormat.Member]
     /// What the other node has reported before.
     var memory: PeerMemory?
     /// Whether this node takes part in the cluster. It does not while it repairs its log.

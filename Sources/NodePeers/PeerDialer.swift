@@ -1,8 +1,9 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
-import MySQLClient
 import NIOCore
+import Network
 import Raft
 
 /// Keeps a connection to one member open, and connects again whenever it ends.
@@ -17,7 +18,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     /// The pause after a refusal, because only a user can remove its cause.
     static let pauseAfterRefusal = TimeAmount.seconds(1)
 
-    private(set) var member: Common.Member
+    private(set) var member: LogFormat.Member
     let id: MemberID
     /// The address that the cluster knows.
     private var address: HostPort
@@ -44,7 +45,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     /// The last reason that was logged for each address.
     private var logged: [HostPort: (reason: String, level: Logger.Level)] = [:]
 
-    init(member: Common.Member, address: HostPort, owner: Peers) {
+    init(member: LogFormat.Member, address: HostPort, owner: Peers) {
         self.member = member
         self.address = address
         target = address
@@ -67,7 +68,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     /// Takes over the member's data from the cluster. An open connection stays open, even if the address is another one.
     ///
     /// - Returns: false if a new dialer is needed.
-    func follow(_ member: Common.Member) -> Bool {
+    func follow(_ member: LogFormat.Member) -> Bool {
         guard let address = HostPort(parsing: member.peerAddress), isUp || address == self.address else { return false }
         self.address = address
         self.member = member

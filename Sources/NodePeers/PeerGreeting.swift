@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 extension PeerHello {
     /// The longest name of a member, in bytes.

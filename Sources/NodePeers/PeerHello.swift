@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// The identity of a node in a cluster: its name and its data directory.
 package struct PeerIdentity: Sendable, Hashable {

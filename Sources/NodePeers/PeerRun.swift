@@ -1,4 +1,4 @@
-import Log
+import LogStore
 
 /// One run of a node's process, and the state of its data directory when it began. With this, other nodes recognise an older copy of the
 /// directory.

@@ -1,17 +1,18 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
-import MySQLClient
 import NIOCore
 import NIOPosix
 import NIOSSL
+import Network
 import NodeConsensus
 import Raft
 
 /// The members to which this node connects.
 extension Peers {
     /// Connects to all other members that have an address, if this node takes part, and closes the connections to former members.
-    package func setMembers(_ members: [Common.Member]) {
+    package func setMembers(_ members: [LogFormat.Member]) {
         onLoop {
             guard !self.isClosed else { return }
             self.members = members
@@ -47,7 +48,7 @@ extension Peers {
     func dialer(for id: MemberID) -> PeerDialer? {
         if let dialer = dialers[id] { return dialer }
         guard takesPart, !isClosed, let hello = inbound[id]?.hello, let address = HostPort(parsing: hello.peer) else { return nil }
-        let member = Common.Member(
+        let member = LogFormat.Member(
             name: hello.name, incarnation: hello.incarnation, role: .learner, peerAddress: hello.peer, mysqlAddress: hello.mysql,
             adminAddress: hello.admin)
         let dialer = PeerDialer(member: member, address: address, owner: self)

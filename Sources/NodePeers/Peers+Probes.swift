@@ -1,8 +1,9 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
-import MySQLClient
 import NIOCore
+import Network
 
 /// Short connections to nodes that may not be members: to ask for their identity, and to give an empty node its first entry.
 extension Peers {
@@ -34,7 +35,7 @@ extension Peers {
     /// name without an answer does not delay the start.
     ///
     /// - Throws: ``PeerError`` with the code `olderCopy`.
-    package func checkIn(with members: [Common.Member]) async throws {
+    package func checkIn(with members: [LogFormat.Member]) async throws {
         let end = loop.makePromise(of: Void.self)
         let visits = members.compactMap { member -> EventLoopFuture<PeerHello>? in
             guard let address = HostPort(parsing: member.peerAddress) else { return nil }

@@ -1,9 +1,10 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
-import MySQLClient
 import NIOCore
 import NIOPosix
+import Network
 import NodeBase
 import NodeConsensus
 import Raft
@@ -117,7 +118,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     // These are used only on the event loop.
     var local: Local
     var handlers = Handlers()
-    var members: [Common.Member] = []
+    var members: [LogFormat.Member] = []
     var dialers: [MemberID: PeerDialer] = [:]
     /// Nodes with a dialer that are not in ``members``; see ``dialer(for:)``.
     var guests: Set<MemberID> = []
@@ -205,7 +206,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     package func setHandlers(_ handlers: Handlers) { onLoop { self.handlers = handlers } }
 
     /// Changes the identity of this node in the next hellos, and the members to which it connects.
-    package func setLocal(_ local: Local, members: [Common.Member]) {
+    package func setLocal(_ local: Local, members: [LogFormat.Member]) {
         shownLocal.withLock { $0 = local }
         onLoop {
             self.local = local

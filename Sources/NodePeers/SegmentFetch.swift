@@ -1,9 +1,10 @@
 import Common
-import Log
-import MySQLClient
+import LogFormat
+import LogStore
 import NIOCore
 import NIOPosix
 import NIOSSL
+import Network
 
 /// Gets the rest of a closed segment's file from one member, on its own connection and event loop.
 package struct SegmentFetch: Sendable {
@@ -15,11 +16,11 @@ package struct SegmentFetch: Sendable {
     /// The identity of this node for the visit.
     let local: Peers.Local
     let tls: PeerTLS?
-    let member: Common.Member
+    let member: LogFormat.Member
     /// The longest time to wait for the next bytes.
     var silence: TimeAmount
 
-    package init(local: Peers.Local, tls: PeerTLS?, member: Common.Member, silence: TimeAmount = SegmentSender.silence) {
+    package init(local: Peers.Local, tls: PeerTLS?, member: LogFormat.Member, silence: TimeAmount = SegmentSender.silence) {
         self.local = local
         self.tls = tls
         self.member = member

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// Reads entries from disk, mostly in order. It keeps a cursor, so that the next entry needs no search.
 ///

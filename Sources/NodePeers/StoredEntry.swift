@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 
 /// An entry in a segment file, as ``StoredEntries`` finds it.
 struct StoredEntry: Sendable {

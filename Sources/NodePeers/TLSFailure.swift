@@ -1,5 +1,5 @@
-import MySQLClient
 import NIOSSL
+import Network
 
 /// Explains why a TLS connection between nodes failed.
 enum TLSFailure {

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import NodeConsensus
 
 /// Collects the upstream's events into batches. A batch has whole transactions, or a chunk of a transaction that is too large for one batch.

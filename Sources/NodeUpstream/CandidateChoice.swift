@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import NIOCore
 
 /// Chooses the candidate from which Kingbus pulls, and when to try again. It is a value without IO or a clock.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// The commit times in the GTID event of a transaction. They show whether two servers have different transactions under the same GTID.
 struct CommitTimes: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import NIOCore
 
 /// Decides when a leader that cannot pull transfers leadership.

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 import NIOCore
 import NodeConsensus
 import Synchronization

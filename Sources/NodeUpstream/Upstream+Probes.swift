@@ -1,8 +1,10 @@
 import Common
+import LogFormat
 import Logging
-import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOPosix
+import Network
 import NodeBase
 import NodeConsensus
 

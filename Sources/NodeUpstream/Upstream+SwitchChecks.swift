@@ -1,6 +1,8 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
+import MySQLWire
 import NIOCore
 import NodeConsensus
 

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import Logging
 import NIOCore
 import NodeConsensus

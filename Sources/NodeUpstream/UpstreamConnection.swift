@@ -1,7 +1,10 @@
 import Common
+import LogFormat
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOTLS
+import Network
 import NodeBase
 import NodeConsensus
 

@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 
 /// Why pulling from a server of the upstream stopped, or cannot begin.
 package struct UpstreamFailure: Error, Hashable, Sendable {

@@ -1,5 +1,7 @@
 import Common
+import LogFormat
 import MySQLClient
+import MySQLWire
 
 /// The questions to an upstream between the login and the dump, and the checks of its answers. It has no IO.
 ///

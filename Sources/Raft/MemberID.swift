@@ -4,19 +4,19 @@
 ///
 /// A member whose data directory was emptied has lost its vote and its log. With its old identity, it could vote twice in one term, or complete a
 /// quorum that no longer has an acknowledged entry. With a new `MemberID`, it does not belong to the cluster until the leader adds it.
-public struct MemberID: RawRepresentable, Hashable, Comparable, Sendable {
+package struct MemberID: RawRepresentable, Hashable, Comparable, Sendable {
     /// Never 0.
-    public let rawValue: UInt64
+    package let rawValue: UInt64
 
     /// - Returns: nil for 0, which means "no member" in files and messages.
-    public init?(rawValue: UInt64) {
+    package init?(rawValue: UInt64) {
         guard rawValue != 0 else { return nil }
         self.rawValue = rawValue
     }
 
     /// The identity of the member `name` whose data directory has the random number `incarnation`: FNV-1a over the name's UTF-8 and the incarnation's
     /// bytes.
-    public init(name: String, incarnation: UInt64) {
+    package init(name: String, incarnation: UInt64) {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         func mix(_ byte: UInt8) { hash = (hash ^ UInt64(byte)) &* 0x0000_0100_0000_01b3 }
         for byte in name.utf8 { mix(byte) }
@@ -24,9 +24,9 @@ public struct MemberID: RawRepresentable, Hashable, Comparable, Sendable {
         self.rawValue = hash == 0 ? 1 : hash
     }
 
-    public static func < (left: MemberID, right: MemberID) -> Bool { left.rawValue < right.rawValue }
+    package static func < (left: MemberID, right: MemberID) -> Bool { left.rawValue < right.rawValue }
 }
 
 extension MemberID: CustomStringConvertible {
-    public var description: String { String(rawValue) }
+    package var description: String { String(rawValue) }
 }

@@ -1,6 +1,9 @@
 import ArgumentParser
 import Common
 import Glibc
+import Terminal
+
+extension LogLevel: ExpressibleByArgument {}
 
 extension ParsableCommand {
     /// Runs the command of the command line, and hides the passwords in it from `ps`.

@@ -1,10 +1,10 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import FilterArguments
 import Glibc
-import Log
-import MySQLClient
+import LogStore
+import MySQLWire
+import Terminal
 import ToolArguments
 
 @main

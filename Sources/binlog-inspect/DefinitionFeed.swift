@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// Passes the statements of the log that alter tables to the schema. This is done before rows are printed. With `--follow`, or if an input
 /// cannot be read twice, it is done while the inputs are read.

@@ -1,7 +1,7 @@
 import Common
 import Glibc
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// Ends `--follow` if the process receives SIGINT or SIGTERM, or if the reader of the output closes it.
 ///

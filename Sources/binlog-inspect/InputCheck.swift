@@ -1,7 +1,8 @@
 import BinlogInput
 import Common
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 /// The checks of `--verify` that need more than one event: the chain of log entries, and missing or repeated transactions.
 struct InputCheck {

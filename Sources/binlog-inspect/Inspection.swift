@@ -1,7 +1,8 @@
 import BinlogInput
 import Common
+import LogFormat
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// The options of the command line.
 struct InspectOptions {

@@ -2,9 +2,10 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
-import FilterArguments
 import Glibc
 import MySQLClient
+import MySQLWire
+import Terminal
 import ToolArguments
 
 @main

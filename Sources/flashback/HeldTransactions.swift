@@ -2,7 +2,7 @@ import ClusterAPI
 import Common
 import NIOCore
 import NIOPosix
-import ToolArguments
+import Terminal
 
 /// The transactions that a cluster has, for `--not-in`.
 enum HeldTransactions {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import BinlogInput
-import FilterArguments
 
 /// The options that say which table of today a table of the binlog is, if the binlog does not show it.
 struct IdentityOptions: ParsableArguments {

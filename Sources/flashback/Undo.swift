@@ -1,7 +1,7 @@
 import BinlogInput
 import Common
 import Glibc
-import ToolArguments
+import Terminal
 
 /// The work that the command line describes. It is done in two passes: ``examine(_:)`` and ``write(_:to:)``.
 struct Undo {

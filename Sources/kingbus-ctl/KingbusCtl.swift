@@ -1,6 +1,7 @@
 import ArgumentParser
 import Common
 import Glibc
+import Terminal
 import ToolArguments
 
 struct KingbusCtl: AsyncParsableCommand {

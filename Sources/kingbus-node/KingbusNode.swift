@@ -150,7 +150,7 @@ struct KingbusNode: AsyncParsableCommand {
     @Option(help: "Lowest level of the messages on stderr: trace, debug, info, notice, warning, error or critical (default: info).")
     var logLevel: String?
     @Option(help: "How log lines are written: for people, or as JSON objects for programs (default: text).")
-    var logFormat: LogFormat?
+    var logFormat: LogLineFormat?
 
     static func main() async {
         // SIGHUP makes a running node read its options again. Until the node runs, the signal would end the process.
@@ -172,4 +172,4 @@ struct KingbusNode: AsyncParsableCommand {
     }
 }
 
-extension LogFormat: ExpressibleByArgument {}
+extension LogLineFormat: ExpressibleByArgument {}

@@ -4,8 +4,9 @@ import FoundationEssentials
 import Glibc
 import Logging
 import MySQLClient
+import MySQLWire
 import NodeBase
-import ToolArguments
+import Terminal
 
 /// Reads the configuration from the command line, the environment and the configuration file.
 extension NodeConfiguration {
@@ -13,14 +14,14 @@ extension NodeConfiguration {
     /// - Throws: ``NodeError`` that names the option that is wrong.
     init(
         _ command: KingbusNode, environment: [String: String] = ProcessInfo.processInfo.environment,
-        onLogFormat: (LogFormat) -> Void = { _ in }
+        onLogFormat: (LogLineFormat) -> Void = { _ in }
     ) throws {
         hidePasswordsInArguments(CommandLine.unsafeArgv, count: Int(CommandLine.argc))
-        if let format = command.logFormat ?? environment["KINGBUS_LOG_FORMAT"].flatMap(LogFormat.init(rawValue:)) { onLogFormat(format) }
+        if let format = command.logFormat ?? environment["KINGBUS_LOG_FORMAT"].flatMap(LogLineFormat.init(rawValue:)) { onLogFormat(format) }
         let sources = try OptionSources(
             environment: environment, path: command.config ?? environment["KINGBUS_CONFIG"], known: Self.options)
         let format = command.logFormat?.rawValue ?? sources.value("log-format") ?? "text"
-        guard let logFormat = LogFormat(rawValue: format) else {
+        guard let logFormat = LogLineFormat(rawValue: format) else {
             throw NodeError("--log-format must be text or json, not \(format)", exitCode: 64)
         }
         onLogFormat(logFormat)

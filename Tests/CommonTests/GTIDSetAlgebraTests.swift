@@ -1,6 +1,6 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
 /// Every operation against sets of single GTIDs.
 @Suite struct GTIDSetAlgebraTests {

@@ -1,6 +1,6 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
 @Suite struct GTIDSetEncodingTests {
     private static let uuid = Array(UInt8(0)...15)

@@ -1,6 +1,6 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
 @Suite struct GTIDSetTests {
     static let zero = TestUUID.zero

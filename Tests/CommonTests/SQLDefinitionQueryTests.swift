@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import Testing
 
 /// What reaches the upstream of a client's statement.

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import MySQLClient
+import MySQLWire
 import Testing
 
 @testable import kingbus_ctl

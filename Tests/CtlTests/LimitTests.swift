@@ -1,6 +1,6 @@
 import ClusterAPI
-import Testing
 import TestSupport
+import Testing
 
 @testable import kingbus_ctl
 

@@ -2,8 +2,9 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Foundation
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
 @testable import kingbus_ctl
 

@@ -1,8 +1,8 @@
 import ClusterAPI
 import Common
 import MySQLClient
+import Terminal
 import Testing
-import ToolArguments
 
 @testable import kingbus_ctl
 

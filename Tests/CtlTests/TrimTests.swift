@@ -1,9 +1,9 @@
-import TestSupport
 import ClusterAPI
 import Common
 import Foundation
+import Terminal
+import TestSupport
 import Testing
-import ToolArguments
 
 @testable import kingbus_ctl
 

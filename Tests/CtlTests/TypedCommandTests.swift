@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import NIOHTTP1
 import Testing
+import ToolArguments
 
 @testable import kingbus_ctl
 

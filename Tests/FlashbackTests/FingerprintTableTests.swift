@@ -1,7 +1,7 @@
-import Common
-import Testing
+import LogFormat
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import flashback
 

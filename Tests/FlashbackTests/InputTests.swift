@@ -1,9 +1,9 @@
 import BinlogInput
 import Common
 import Glibc
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import flashback
 

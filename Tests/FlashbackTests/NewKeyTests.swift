@@ -1,8 +1,8 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import Testing
 import TestSupport
+import Testing
 
 @testable import flashback
 

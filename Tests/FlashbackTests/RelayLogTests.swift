@@ -1,8 +1,8 @@
 import BinlogInput
 import Common
+import Terminal
 import TestSupport
 import Testing
-import ToolArguments
 
 @testable import flashback
 

@@ -1,8 +1,8 @@
 import BinlogInput
 import Common
 import Foundation
-import Testing
 import TestSupport
+import Testing
 
 @testable import flashback
 

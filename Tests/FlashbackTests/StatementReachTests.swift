@@ -1,7 +1,6 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import FilterArguments
 import TestSupport
 import Testing
 

@@ -1,9 +1,9 @@
 import BinlogInput
 import Common
 import Foundation
+import Terminal
 import TestSupport
 import Testing
-import ToolArguments
 
 @testable import flashback
 

@@ -1,8 +1,8 @@
 import BinlogInput
 import Common
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import flashback
 

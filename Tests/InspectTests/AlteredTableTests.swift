@@ -3,9 +3,9 @@ import Common
 import Foundation
 import Glibc
 import Synchronization
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ToolArguments
+@testable import Terminal
 
 @Suite struct ArgumentScrubbingTests {
     private func password(_ text: String) -> String? {

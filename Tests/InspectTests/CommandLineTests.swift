@@ -1,6 +1,5 @@
 import ArgumentParser
 import BinlogInput
-import FilterArguments
 import Testing
 import ToolArguments
 

@@ -1,7 +1,7 @@
 import BinlogInput
 import Common
-import Testing
 import TestSupport
+import Testing
 
 @testable import binlog_inspect
 

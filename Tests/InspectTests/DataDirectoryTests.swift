@@ -1,10 +1,10 @@
 import BinlogInput
 import Common
 import Foundation
-import Log
-import Testing
+import LogStore
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

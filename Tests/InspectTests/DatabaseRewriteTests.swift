@@ -1,9 +1,9 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

@@ -1,10 +1,9 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import FilterArguments
+import Terminal
 import TestSupport
 import Testing
-import ToolArguments
 
 @testable import binlog_inspect
 

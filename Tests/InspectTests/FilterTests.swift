@@ -1,11 +1,10 @@
 import BinlogInput
 import Common
-import FilterArguments
 import Foundation
 import Synchronization
+import Terminal
 import TestSupport
 import Testing
-import ToolArguments
 
 @testable import binlog_inspect
 

@@ -1,8 +1,8 @@
 import Common
 import Foundation
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

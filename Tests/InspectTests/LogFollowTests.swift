@@ -1,10 +1,11 @@
 import BinlogInput
 import Common
 import Foundation
+import LogFormat
 import MySQLClient
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

@@ -1,11 +1,11 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import FilterArguments
 import Foundation
+import MySQLWire
+import Terminal
 import TestSupport
 import Testing
-import ToolArguments
 
 /// The time for what people write themselves: conditions, sets of GTIDs and schemas.
 ///

@@ -1,9 +1,10 @@
-import TestSupport
 import Common
 import Foundation
+import LogFormat
 import MySQLClient
+import Terminal
+import TestSupport
 import Testing
-import ToolArguments
 
 @testable import BinlogInput
 @testable import binlog_inspect

@@ -1,9 +1,9 @@
 import BinlogInput
 import Common
 import Foundation
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

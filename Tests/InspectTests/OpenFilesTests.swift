@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-@testable import ToolArguments
+@testable import Terminal
 
 @Suite struct OpenFilesTests {
     @Test func `the limit of open files is raised to what the system allows`() {

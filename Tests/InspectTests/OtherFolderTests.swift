@@ -1,6 +1,6 @@
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

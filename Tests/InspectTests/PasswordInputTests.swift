@@ -1,7 +1,7 @@
 import Common
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @Suite struct PasswordInputTests {
     @Test(

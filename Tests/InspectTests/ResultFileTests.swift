@@ -1,7 +1,7 @@
 import ArgumentParser
-import Testing
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

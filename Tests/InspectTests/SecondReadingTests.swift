@@ -2,8 +2,8 @@ import BinlogInput
 import Common
 import Foundation
 import Synchronization
-import Testing
 import TestSupport
+import Testing
 
 @testable import binlog_inspect
 

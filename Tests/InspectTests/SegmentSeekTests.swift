@@ -1,9 +1,10 @@
 import BinlogInput
 import Common
 import Foundation
-import Testing
+import LogFormat
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

@@ -1,9 +1,9 @@
 import Common
 import Foundation
-import Log
-import Testing
+import LogStore
+import Terminal
 import TestSupport
-import ToolArguments
+import Testing
 
 @testable import binlog_inspect
 

@@ -1,7 +1,7 @@
 import Common
 import Foundation
-import Testing
 import TestSupport
+import Testing
 
 @testable import binlog_inspect
 

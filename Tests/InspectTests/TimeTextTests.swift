@@ -1,5 +1,4 @@
 import BinlogInput
-import FilterArguments
 import Foundation
 import Testing
 

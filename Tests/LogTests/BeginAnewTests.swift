@@ -1,8 +1,8 @@
-import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 @Suite("A log that begins again with a segment entry") struct BeginAnewTests {
     /// The cluster's log: segments begin at entries 1, 5, 20 and 23.

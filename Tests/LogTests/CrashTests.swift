@@ -1,7 +1,8 @@
 import Common
-import Log
-import Testing
+import LogFormat
+import LogStore
 import TestSupport
+import Testing
 
 /// Random writes, a crash at a random operation, and the log that recovery must then find.
 @Suite struct CrashTests {

@@ -1,8 +1,9 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Synchronization
-import Testing
 import TestSupport
+import Testing
 
 @Suite struct DiskFaultTests {
     private func started() throws -> (SimulatedFileSystem, Log, SampleLog) {

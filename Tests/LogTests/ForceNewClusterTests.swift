@@ -1,8 +1,8 @@
-import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 @Suite("A node that leaves its cluster") struct ForceNewClusterTests {
     /// The node's incarnation in its first cluster, in the next one, and in the one after that.

@@ -1,8 +1,8 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 @Suite struct HardStateTests {
     private let path = "/data/hardstate"

@@ -1,11 +1,12 @@
 import Common
 import Foundation
 import Glibc
+import LogFormat
 import Synchronization
-import Testing
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 /// Copies of a data directory that is in use.
 @Suite struct LogBackupTests {

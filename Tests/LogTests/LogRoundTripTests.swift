@@ -1,7 +1,8 @@
 import Common
-import Log
-import Testing
+import LogFormat
+import LogStore
 import TestSupport
+import Testing
 
 @Suite struct LogRoundTripTests {
     @Test("entries are read back, before and after the log is opened again", arguments: [false, true])

@@ -1,7 +1,7 @@
-import Common
+import LogFormat
 import Testing
 
-@testable import Log
+@testable import LogStore
 
 @Suite struct RecoveryDecisionTests {
     struct Case: Hashable {

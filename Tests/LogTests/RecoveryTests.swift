@@ -1,8 +1,9 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 @Suite struct RecoveryTests {
     /// A log in which the hard state marks the entries `marked` as durable. Nothing marks the entries `unmarked`.

@@ -1,8 +1,9 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 @Suite("A data directory that is restored from segments") struct RestoreTests {
     private let fileSystem = SimulatedFileSystem()

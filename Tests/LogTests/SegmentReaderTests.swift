@@ -1,7 +1,8 @@
 import Common
-import Log
-import Testing
+import LogFormat
+import LogStore
 import TestSupport
+import Testing
 
 @Suite struct SegmentReaderTests {
     private func log(_ sample: SampleLog, seed: UInt64 = 0, shortTransfers: Bool = false) throws -> Log {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import Testing
 
 @testable import MySQLClient

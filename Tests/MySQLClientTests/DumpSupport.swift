@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import TestSupport
 
 /// Events as servers send them in a dump.

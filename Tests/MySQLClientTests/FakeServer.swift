@@ -1,6 +1,7 @@
 import Common
 import Foundation
 import Glibc
+import MySQLWire
 
 /// A server on a loopback port that follows a test's script, on its own thread, for one connection after the other.
 final class FakeServer: Sendable {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import TestSupport
 
 /// Serves a real binlog file as a source does, and closes each connection after a given number of bytes of its dump.

@@ -1,5 +1,5 @@
-import Common
 import Foundation
+import LogFormat
 import Testing
 
 /// Compares the pages in `docs` with the sources.

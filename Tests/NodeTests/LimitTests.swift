@@ -3,6 +3,8 @@ import Common
 import Foundation
 import Hummingbird
 import HummingbirdTesting
+import LogFormat
+import MySQLWire
 import NIOCore
 import Testing
 
@@ -26,7 +28,7 @@ import Testing
         let prepared = "NodeServing/SQL/PreparedStatements"
         let http = "NodeAdmin/AdminServer"
         let operations = "kingbus-node/Node/Operations"
-        let failover = "Common/ClusterState/FailoverSettings"
+        let failover = "LogFormat/ClusterState/FailoverSettings"
         return [
             "connections to a node's MySQL port": ["NodeServing/Connection/ServingBudget maxConnections"],
             "connections of one user there": [],
@@ -42,7 +44,7 @@ import Testing
             "wrong passwords of a user from one address before logins take three seconds": [
                 "NodeServing/Connection/Logins maxFast"
             ],
-            "packet of a client that has not logged in": ["Common/Protocol/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
+            "packet of a client that has not logged in": ["MySQLWire/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
             "packet, such as a request for a binlog dump with its GTID set": [
                 "NodeServing/Connection/ReplicaConnection maxCommandBytes"
             ],
@@ -73,11 +75,11 @@ import Testing
             "time for which an old password works": ["\(operations)/Node+Users maxKeptSeconds"],
             "registered MySQL servers": ["\(failover) maxServers", "\(failover) maxNameBytes"],
             "zone of a server": ["\(failover) maxNameBytes"],
-            "maintenance": ["Common/ClusterState/FailoverPolicy maxSeconds", "Common/ClusterState/FailoverPolicy maxReasonBytes"],
-            "history": ["Common/ClusterState/History maxEvents", "Common/ClusterState/History maxBytes"],
+            "maintenance": ["LogFormat/ClusterState/FailoverPolicy maxSeconds", "LogFormat/ClusterState/FailoverPolicy maxReasonBytes"],
+            "history": ["LogFormat/ClusterState/History maxEvents", "LogFormat/ClusterState/History maxBytes"],
             "servers of `upstream set`": ["\(operations)/UpstreamReplacement maxServers"],
             "URL of a MySQL server": ["\(operations)/UpstreamReplacement maxStoredBytes"],
-            "password of a MySQL server": ["\(operations)/UpstreamReplacement maxPasswordBytes", "ToolArguments/PasswordInput maxBytes"],
+            "password of a MySQL server": ["\(operations)/UpstreamReplacement maxPasswordBytes", "Terminal/PasswordInput maxBytes"],
             "size of a segment": ["kingbus-node/Configuration/NodeConfiguration minSegmentSize"],
             "event of a binlog": [
                 "MySQLClient/DumpDecoder maxEventBytes", "Common/Events/Payload/TransactionPayloadReader maxEventBytes",

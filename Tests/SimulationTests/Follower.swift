@@ -1,6 +1,7 @@
 import Common
 import Glibc
-import Log
+import LogFormat
+import LogStore
 
 @testable import NodeConsensus
 

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import Raft
 
 /// Identifies an entry. If two logs have equal marks at an index, they are equal up to there.

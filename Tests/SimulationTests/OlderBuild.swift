@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 
 /// Reads an entry as a build of feature level 1 or 4 does. Other tags and kinds than these are errors.
 ///

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import TestSupport
 
 /// The random choices for one run. Times are in microseconds.

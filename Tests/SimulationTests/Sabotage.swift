@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// Bugs that a run can have on purpose. They prove that the checks find them.
 enum Sabotage: CaseIterable, Sendable {

@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import Raft
 import TestSupport
 

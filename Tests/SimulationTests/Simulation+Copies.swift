@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import TestSupport
 
 @testable import NodeConsensus

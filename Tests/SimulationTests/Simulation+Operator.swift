@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import NIOCore
 import Raft
 import TestSupport

@@ -1,7 +1,8 @@
 import Common
+import LogFormat
 import TestSupport
 
-@testable import Log
+@testable import LogStore
 @testable import NodeConsensus
 @testable import Raft
 

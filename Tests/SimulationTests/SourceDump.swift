@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 @testable import NodeBase
 

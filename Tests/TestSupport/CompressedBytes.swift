@@ -1,9 +1,9 @@
 import Common
 
 /// Files of gzip and zstd in which the bytes are stored uncompressed.
-public enum CompressedBytes {
+package enum CompressedBytes {
     /// A gzip file with stored bytes (RFC 1951 and 1952).
-    public static func gzip(_ bytes: [UInt8]) -> [UInt8] {
+    package static func gzip(_ bytes: [UInt8]) -> [UInt8] {
         var file: [UInt8] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff, 1]
         file.append(littleEndian: UInt16(bytes.count))
         file.append(littleEndian: ~UInt16(bytes.count))
@@ -14,7 +14,7 @@ public enum CompressedBytes {
     }
 
     /// A zstd frame with its length in four bytes and one uncompressed block (RFC 8878).
-    public static func zstd(_ bytes: [UInt8]) -> [UInt8] {
+    package static func zstd(_ bytes: [UInt8]) -> [UInt8] {
         var file: [UInt8] = [0x28, 0xb5, 0x2f, 0xfd, 0xa0]
         file.append(littleEndian: UInt32(bytes.count))
         file.append(UInt64(bytes.count << 3 | 1), byteCount: 3)

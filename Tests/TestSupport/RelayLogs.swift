@@ -3,7 +3,7 @@ import Common
 extension TemporaryFolder {
     /// Writes the transactions of a binlog as relay logs with one event each, and returns their paths. The files begin and end as those
     /// of `relay-mariadb-10.11` in the corpus do.
-    public func relayLogs(of binlog: [UInt8]) throws -> [String] {
+    package func relayLogs(of binlog: [UInt8]) throws -> [String] {
         var events: [(type: EventType, bytes: [UInt8])] = []
         var cursor = EventCursor(binlog.span.bytes.extracting(BinlogMagic.byteCount..<binlog.count))
         while let header = try cursor.next() { events.append((header.type, cursor.event.array)) }
@@ -24,9 +24,9 @@ extension TemporaryFolder {
 
 extension Corpus {
     /// The paths of three consecutive relay logs of a real replica.
-    public static func relayLogs(_ name: String) -> [String] { (2...4).map { path("\(name).00000\($0)") } }
+    package static func relayLogs(_ name: String) -> [String] { (2...4).map { path("\(name).00000\($0)") } }
 
     /// Relay logs whose first transaction continues in the second file, and whose second transaction continues in the third.
-    public static let dividedRelayLogs = ["relay-mariadb-10.11", "relay-mysql-9.7.4"]
-    public static let resentRelayLogs = "relay-resent-mysql-9.7.4"
+    package static let dividedRelayLogs = ["relay-mariadb-10.11", "relay-mysql-9.7.4"]
+    package static let resentRelayLogs = "relay-resent-mysql-9.7.4"
 }

@@ -1,21 +1,22 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 
 /// A data directory with entries of every kind in two segments. The last two entries are a transaction that is not committed.
-public final class SampleDirectory {
-    public static let source = SourceID.sample
+package final class SampleDirectory {
+    package static let source = SourceID.sample
 
-    public let folder: TemporaryFolder
-    public let path: String
+    package let folder: TemporaryFolder
+    package let path: String
     private var state: LogState
     private var entries: [LogEntry] = []
-    public var commitIndex: UInt64 = 0
+    package var commitIndex: UInt64 = 0
     /// How the upstream's events end.
     private let checksum: ChecksumAlgorithm
 
     /// - Parameter fill: appends the entries after the segment entry with which a log begins.
-    public init(
+    package init(
         checksum: ChecksumAlgorithm = .crc32, clusterID: SourceID = SourceID(high: 1, low: 2), _ fill: (SampleDirectory) throws -> Void
     ) throws {
         self.checksum = checksum
@@ -32,7 +33,7 @@ public final class SampleDirectory {
         try fill(self)
     }
 
-    public convenience init(checksum: ChecksumAlgorithm = .crc32) throws {
+    package convenience init(checksum: ChecksumAlgorithm = .crc32) throws {
         try self.init(checksum: checksum) { log in
             try log.append(.noop, [])
             try log.append(.events, Self.description(checksum) + log.transaction(1))
@@ -46,21 +47,21 @@ public final class SampleDirectory {
         }
     }
 
-    public static let description = description(.crc32)
+    package static let description = description(.crc32)
 
     private static func description(_ checksum: ChecksumAlgorithm) -> [UInt8] {
         EventEnvelope(timestamp: 1_700_000_000, serverID: 1, position: .startingAt(4), checksum: .crc32).format("8.4.3", checksum: checksum)
     }
 
     /// - Parameter time: when the segment was begun, in seconds since 1970; 0 if it does not say.
-    public func appendSegment(at time: UInt64 = 0) throws {
+    package func appendSegment(at time: UInt64 = 0) throws {
         var state = state
         state.segmentBeganAt = time
         try append(.segment, state.encoded())
     }
 
     /// Writes the directory without its lock file, like a backup. So tools do not wait for a node to commit the last entries.
-    public func write(commit: UInt64? = nil) throws {
+    package func write(commit: UInt64? = nil) throws {
         let log = try Log.open(directory: path, options: LogOptions(name: "n1", newIncarnation: 5))
         if let commit { log.noteCommit(commit) }
         log.submit(LogWrite(entries: entries))
@@ -70,7 +71,7 @@ public final class SampleDirectory {
         try FileManager.default.removeItem(atPath: "\(path)/lock")
     }
 
-    public func append(_ kind: EntryKind, chunk: Chunk = .whole, _ bytes: [UInt8]) throws {
+    package func append(_ kind: EntryKind, chunk: Chunk = .whole, _ bytes: [UInt8]) throws {
         var encoder = EntryEncoder(chain: state.chain)
         let entry = encoder.entry(
             kind, chunk: chunk, term: 1, index: state.index + 1, epoch: 1, file: Array("binlog.000001".utf8), position: 4,
@@ -84,23 +85,23 @@ public final class SampleDirectory {
     }
 
     /// The last entry that was appended.
-    public var lastIndex: UInt64 { state.index }
+    package var lastIndex: UInt64 { state.index }
 
     private var envelope: EventEnvelope { EventEnvelope(timestamp: 1_700_000_000, serverID: 1, checksum: checksum) }
 
-    public var xid: [UInt8] { envelope.commit }
-    public var begin: [UInt8] { query("BEGIN") }
-    public func transaction(_ number: UInt64) -> [UInt8] { gtid(number) + begin + xid }
-    public func query(_ text: String) -> [UInt8] { EventEnvelope(serverID: 1, checksum: checksum).query(text) }
-    public func gtid(_ number: UInt64) -> [UInt8] { envelope.gtid(number) }
+    package var xid: [UInt8] { envelope.commit }
+    package var begin: [UInt8] { query("BEGIN") }
+    package func transaction(_ number: UInt64) -> [UInt8] { gtid(number) + begin + xid }
+    package func query(_ text: String) -> [UInt8] { EventEnvelope(serverID: 1, checksum: checksum).query(text) }
+    package func gtid(_ number: UInt64) -> [UInt8] { envelope.gtid(number) }
 
     /// The files of the segments, in order.
-    public var segments: [String] {
+    package var segments: [String] {
         get throws {
             try FileManager.default.contentsOfDirectory(atPath: "\(path)/segments").sorted().map { "\(path)/segments/\($0)" }
         }
     }
 
     /// The second segment's file.
-    public var lastSegment: String { "\(path)/segments/00000000000000000004.binlog" }
+    package var lastSegment: String { "\(path)/segments/00000000000000000004.binlog" }
 }

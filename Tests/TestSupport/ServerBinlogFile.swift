@@ -5,13 +5,13 @@ import Common
 ///     var file = ServerBinlogFile(earlier: GTIDSet(), flags: .binlogInUse)
 ///     file.appendTransaction(gtid)
 ///     try folder.write(file.bytes, "binlog.000002")
-public struct ServerBinlogFile {
-    public private(set) var bytes = BinlogMagic.plain
+package struct ServerBinlogFile {
+    package private(set) var bytes = BinlogMagic.plain
 
     /// - Parameters:
     ///   - earlier: the transactions in the files before this one.
     ///   - flags: those of the first event.
-    public init(earlier: GTIDSet, flags: EventFlags = []) {
+    package init(earlier: GTIDSet, flags: EventFlags = []) {
         var envelope = EventEnvelope(timestamp: 1_700_000_000, serverID: 1, flags: flags, position: .startingAt(4), checksum: .crc32)
         FormatDescriptionEvent(
             serverVersion: "9.7.4", postHeaderLengths: FormatDescriptionEvent.currentPostHeaderLengths, checksum: .crc32
@@ -24,7 +24,7 @@ public struct ServerBinlogFile {
     /// Appends GTID, BEGIN and XID.
     ///
     /// - Parameter threadID: nil for a connection of its own.
-    public mutating func appendTransaction(_ gtid: GTID, threadID: UInt32? = nil) {
+    package mutating func appendTransaction(_ gtid: GTID, threadID: UInt32? = nil) {
         var body: [UInt8] = [0]
         gtid.source.encode(into: &body)
         body.append(littleEndian: gtid.number)

@@ -1,9 +1,9 @@
-import Log
+import LogStore
 import Synchronization
 
 /// A file of a ``SimulatedFileSystem``.
-public final class SimulatedFile: File {
-    public let path: String
+package final class SimulatedFile: File {
+    package let path: String
     private let fileSystem: SimulatedFileSystem
     private let inode: Int
     private let generation: Int
@@ -22,7 +22,7 @@ public final class SimulatedFile: File {
         fileSystem.state.withLock { state in if state.generation == generation { state.locks.remove(path) } }
     }
 
-    public func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(LogError) -> Int {
+    package func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(LogError) -> Int {
         try fileSystem.perform(.read, path, generation: generation) { (state) throws(LogError) in
             let bytes = state.inodes[inode]!.current
             guard offset < UInt64(bytes.count), buffer.count > 0 else { return 0 }
@@ -33,7 +33,7 @@ public final class SimulatedFile: File {
         }
     }
 
-    public func write(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer, at offset: UInt64) throws(LogError) -> Int {
+    package func write(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer, at offset: UInt64) throws(LogError) -> Int {
         let bytes = [UInt8](first) + [UInt8](second)
         return try fileSystem.perform(
             .write, path, generation: generation,
@@ -52,12 +52,12 @@ public final class SimulatedFile: File {
         }
     }
 
-    public func size() throws(LogError) -> UInt64 {
+    package func size() throws(LogError) -> UInt64 {
         try fileSystem.perform(.read, path, generation: generation) { (state) throws(LogError) in UInt64(state.inodes[inode]!.current.count)
         }
     }
 
-    public func truncate(to size: UInt64) throws(LogError) {
+    package func truncate(to size: UInt64) throws(LogError) {
         try fileSystem.perform(.truncate, path, generation: generation) { (state) throws(LogError) in
             let count = state.inodes[inode]!.current.count
             if Int(size) < count {
@@ -68,7 +68,7 @@ public final class SimulatedFile: File {
         }
     }
 
-    public func sync() throws(LogError) {
+    package func sync() throws(LogError) {
         try fileSystem.perform(.sync, path, generation: generation) { (state) throws(LogError) in
             let sync = SimulatedFileSystem.Sync(path: path, wasCut: state.inodes[inode]!.wasCut)
             if state.ignoresSync(sync) { return }
@@ -79,5 +79,5 @@ public final class SimulatedFile: File {
         }
     }
 
-    public func syncWithMetadata() throws(LogError) { try sync() }
+    package func syncWithMetadata() throws(LogError) { try sync() }
 }

@@ -1,12 +1,12 @@
-import Log
+import LogStore
 import Synchronization
 
 /// Files in memory. A crash removes data that was not made durable, and operations fail if a test asks for it.
 ///
 /// After ``crash(_:)``, files that were opened before it cannot be used, as after a reboot. The file system itself can be used again.
-public final class SimulatedFileSystem: FileSystem {
+package final class SimulatedFileSystem: FileSystem {
     /// Which of the bytes and names that were not durable are still there after a crash.
-    public enum Survival: CaseIterable, Sendable {
+    package enum Survival: CaseIterable, Sendable {
         /// Only what was made durable, as after a power cut with an empty cache.
         case nothing
         /// All, as after `kill -9`.
@@ -16,9 +16,9 @@ public final class SimulatedFileSystem: FileSystem {
     }
 
     /// The unit in which the disk writes.
-    public static let sectorBytes = 512
+    package static let sectorBytes = 512
 
-    public enum Operation: Hashable, Sendable { case read, write, sync, truncate, open, directory }
+    package enum Operation: Hashable, Sendable { case read, write, sync, truncate, open, directory }
 
     struct Inode {
         var current: [UInt8] = []
@@ -69,7 +69,7 @@ public final class SimulatedFileSystem: FileSystem {
 
     let state: Mutex<State>
 
-    public init(seed: UInt64 = 0, shortTransfers: Bool = false) {
+    package init(seed: UInt64 = 0, shortTransfers: Bool = false) {
         var state = State()
         state.random = SeededGenerator(seed: seed)
         state.shortTransfers = shortTransfers
@@ -78,7 +78,7 @@ public final class SimulatedFileSystem: FileSystem {
 
     // MARK: - FileSystem
 
-    public func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {
+    package func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {
         let (inode, generation) = try perform(.open, path) { (state) throws(LogError) in
             if mode == .create {
                 guard state.names[path] == nil else { throw LogError(.io, file: path, "cannot be opened: it exists") }
@@ -93,12 +93,12 @@ public final class SimulatedFileSystem: FileSystem {
         return SimulatedFile(self, path, inode, generation)
     }
 
-    public func openTemporary(in directory: String) throws(LogError) -> any File {
+    package func openTemporary(in directory: String) throws(LogError) -> any File {
         let (inode, generation) = try perform(.open, directory) { (state) throws(LogError) in (state.makeInode(), state.generation) }
         return SimulatedFile(self, directory + "/unlinked", inode, generation)
     }
 
-    public func lock(_ path: String) throws(LogError) -> any File {
+    package func lock(_ path: String) throws(LogError) -> any File {
         let (inode, generation) = try perform(.open, path) { (state) throws(LogError) in
             guard state.locks.insert(path).inserted else {
                 throw LogError(.locked, file: path, "the data directory is in use by process 1")
@@ -108,29 +108,29 @@ public final class SimulatedFileSystem: FileSystem {
         return SimulatedFile(self, path, inode, generation, isLock: true)
     }
 
-    public func exists(_ path: String) throws(LogError) -> Bool {
+    package func exists(_ path: String) throws(LogError) -> Bool {
         try perform(.read, path) { (state) throws(LogError) in state.names[path] != nil || state.directories.contains(path) }
     }
 
-    public func createDirectory(_ path: String) throws(LogError) -> Bool {
+    package func createDirectory(_ path: String) throws(LogError) -> Bool {
         try perform(.directory, path) { (state) throws(LogError) in state.directories.insert(path).inserted }
     }
 
-    public func list(_ directory: String) throws(LogError) -> [String] {
+    package func list(_ directory: String) throws(LogError) -> [String] {
         try perform(.read, directory) { (state) throws(LogError) in
             state.names.keys.filter { $0.hasPrefix(directory + "/") && !$0.dropFirst(directory.count + 1).contains("/") }
                 .map { String($0.dropFirst(directory.count + 1)) }
         }
     }
 
-    public func rename(_ from: String, to: String) throws(LogError) {
+    package func rename(_ from: String, to: String) throws(LogError) {
         try perform(.directory, from) { (state) throws(LogError) in
             state.names[to] = state.names.removeValue(forKey: from)
             state.nameChanges.append(.rename(from, to))
         }
     }
 
-    public func unlink(_ path: String) throws(LogError) {
+    package func unlink(_ path: String) throws(LogError) {
         try perform(.directory, path) { (state) throws(LogError) in
             guard state.names.removeValue(forKey: path) != nil else {
                 throw LogError(.io, file: path, "cannot be removed: it is not there")
@@ -139,7 +139,7 @@ public final class SimulatedFileSystem: FileSystem {
         }
     }
 
-    public func syncDirectory(_ path: String) throws(LogError) {
+    package func syncDirectory(_ path: String) throws(LogError) {
         try perform(.sync, path) { (state) throws(LogError) in
             if state.ignoresSync(Sync(path: path, wasCut: false)) { return }
             let changes = state.nameChanges
@@ -150,17 +150,17 @@ public final class SimulatedFileSystem: FileSystem {
         }
     }
 
-    public func capacity(of directory: String) throws(LogError) -> DiskCapacity {
+    package func capacity(of directory: String) throws(LogError) -> DiskCapacity {
         state.withLock { DiskCapacity(freeBytes: $0.freeBytes, totalBytes: .max) }
     }
 
     // MARK: - What tests do to it
 
     /// The machine stops and starts again.
-    public func crash(_ survival: Survival) { state.withLock { $0.crash(survival) } }
+    package func crash(_ survival: Survival) { state.withLock { $0.crash(survival) } }
 
     /// The process ends, and the machine continues to run. Data that was not durable is still in memory, and is not durable yet.
-    public func kill() {
+    package func kill() {
         state.withLock { state in
             state.locks = []
             state.generation += 1
@@ -171,34 +171,34 @@ public final class SimulatedFileSystem: FileSystem {
     }
 
     /// The process dies at the operation with this number, counted from now. That operation and all later ones fail.
-    public func die(afterOperations count: Int) { state.withLock { $0.deathAt = $0.operations + count } }
+    package func die(afterOperations count: Int) { state.withLock { $0.deathAt = $0.operations + count } }
 
     /// One operation of this kind fails, after `delay` successful ones. If a sync fails, a later sync does not make its data durable either.
-    public func fail(_ operation: Operation, _ error: LogError, after delay: Int = 0) {
+    package func fail(_ operation: Operation, _ error: LogError, after delay: Int = 0) {
         state.withLock {
             $0.faults[operation] = error
             $0.faultDelay = delay
         }
     }
 
-    public func setFreeBytes(_ count: UInt64) { state.withLock { $0.freeBytes = count } }
+    package func setFreeBytes(_ count: UInt64) { state.withLock { $0.freeBytes = count } }
 
     /// A sync that is asked for.
-    public struct Sync: Sendable {
+    package struct Sync: Sendable {
         /// The path of the file or directory.
-        public var path: String
+        package var path: String
         /// The file was made shorter since the last sync.
-        public var wasCut: Bool
+        package var wasCut: Bool
     }
 
     /// From now on, the selected syncs succeed but make nothing durable.
-    public func setIgnoresSyncs(where ignores: @escaping @Sendable (Sync) -> Bool) { state.withLock { $0.ignoresSync = ignores } }
+    package func setIgnoresSyncs(where ignores: @escaping @Sendable (Sync) -> Bool) { state.withLock { $0.ignoresSync = ignores } }
 
     /// From now on, the selected syncs of files succeed, but take effect only with the next sync of another file.
-    public func setDelaysSyncs(where delays: @escaping @Sendable (Sync) -> Bool) { state.withLock { $0.delaysSync = delays } }
+    package func setDelaysSyncs(where delays: @escaping @Sendable (Sync) -> Bool) { state.withLock { $0.delaysSync = delays } }
 
     /// Removes all planned faults that have not happened yet.
-    public func mend() {
+    package func mend() {
         state.withLock { state in
             state.faults = [:]
             state.deathAt = nil
@@ -206,20 +206,20 @@ public final class SimulatedFileSystem: FileSystem {
         }
     }
 
-    public var operations: Int { state.withLock { $0.operations } }
+    package var operations: Int { state.withLock { $0.operations } }
 
     /// The bytes of a file.
-    public func contents(_ path: String) -> [UInt8] {
+    package func contents(_ path: String) -> [UInt8] {
         state.withLock { state in state.names[path].flatMap { state.inodes[$0]?.current } ?? [] }
     }
 
     /// The names and contents of all files except the lock.
-    public func snapshot() -> [String: [UInt8]] {
+    package func snapshot() -> [String: [UInt8]] {
         state.withLock { state in state.names.mapValues { state.inodes[$0]?.current ?? [] } }
     }
 
     /// Changes the bytes of a file without a write, as a failing disk does. The changed bytes count as durable.
-    public func alter(_ path: String, _ change: (inout [UInt8]) -> Void) {
+    package func alter(_ path: String, _ change: (inout [UInt8]) -> Void) {
         state.withLock { state in
             guard let inode = state.names[path] else { return }
             change(&state.inodes[inode]!.current)
@@ -231,14 +231,14 @@ public final class SimulatedFileSystem: FileSystem {
     }
 
     /// Whether the file that has this name now was altered. A file that has replaced an altered one was not.
-    public func isAltered(_ path: String) -> Bool {
+    package func isAltered(_ path: String) -> Bool {
         state.withLock { state in state.names[path].flatMap { state.inodes[$0]?.isAltered } ?? false }
     }
 
     /// Whether a file was altered that has a name, or that may still be open.
-    public var hasAltered: Bool { state.withLock { $0.inodes.values.contains(where: \.isAltered) } }
+    package var hasAltered: Bool { state.withLock { $0.inodes.values.contains(where: \.isAltered) } }
 
-    public func remove(_ path: String) {
+    package func remove(_ path: String) {
         state.withLock { state in
             state.names[path] = nil
             state.durableNames[path] = nil
@@ -246,7 +246,7 @@ public final class SimulatedFileSystem: FileSystem {
     }
 
     /// A file system of its own with the same durable content, for one test's many variations.
-    public func copy() -> SimulatedFileSystem {
+    package func copy() -> SimulatedFileSystem {
         let copy = SimulatedFileSystem()
         state.withLock { state in
             copy.state.withLock {

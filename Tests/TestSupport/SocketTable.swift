@@ -1,18 +1,18 @@
 import Foundation
 
 /// The TCP sockets over IPv4 in this process's network.
-public struct SocketTable {
-    public struct Entry {
-        public let localPort: UInt16
+package struct SocketTable {
+    package struct Entry {
+        package let localPort: UInt16
         /// 0 for a socket that listens.
-        public let remotePort: UInt16
-        public let inode: UInt64
+        package let remotePort: UInt16
+        package let inode: UInt64
     }
 
-    public let entries: [Entry]
+    package let entries: [Entry]
 
     /// Reads the kernel's table. If the table changes meanwhile, a line may be missing.
-    public init() throws {
+    package init() throws {
         // Foundation reads only the first page of such a file.
         let descriptor = open("/proc/self/net/tcp", O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
@@ -32,7 +32,7 @@ public struct SocketTable {
     }
 
     /// The inodes of all sockets that a process has open; empty if it has ended.
-    public static func inodes(ofProcess id: Int32) -> Set<UInt64> {
+    package static func inodes(ofProcess id: Int32) -> Set<UInt64> {
         let folder = "/proc/\(id)/fd"
         let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
         return Set(

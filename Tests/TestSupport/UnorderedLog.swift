@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 
 /// A data directory whose commit times are not in order, with transactions of every shape that matters to a time index.
 ///

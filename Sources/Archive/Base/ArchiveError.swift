@@ -1,5 +1,5 @@
 import Common
-import Log
+import LogStore
 import ObjectStore
 
 /// Why an object of the archive could not be read or written.

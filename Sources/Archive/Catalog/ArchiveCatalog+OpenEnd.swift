@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// The beginning of a segment that the archive has only as pieces, open for reading with the readers of `Log`.
 package struct ArchivedTail: Sendable {

@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 
 extension ArchiveCatalog {
     /// The most names that a bisection holds.

@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 
 /// The closed segments of one history: those of a timeline and of its ancestors. The sorted names in the store are the catalog, so this type
 /// keeps nothing, and its memory does not depend on the number of segments.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// What the object of a closed segment says about itself, after the segment's bytes. It is a frame that zstd skips:
 ///

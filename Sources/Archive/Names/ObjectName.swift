@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 
 /// The name of an object with bytes of a segment file: a ``SegmentName`` or a ``PieceName``.
 ///

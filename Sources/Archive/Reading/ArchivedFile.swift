@@ -1,5 +1,5 @@
 import Common
-import Log
+import LogStore
 import ObjectStore
 import Synchronization
 

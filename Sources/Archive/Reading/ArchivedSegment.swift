@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import ObjectStore
 
 /// A closed segment in the archive, open for reading with the readers of `Log`.

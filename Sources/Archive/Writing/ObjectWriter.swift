@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import ObjectStore
 
 /// Stores a closed segment, or a piece of an open one, from the node's own file.

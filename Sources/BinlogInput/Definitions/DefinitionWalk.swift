@@ -1,8 +1,9 @@
 import Common
 import Glibc
-import Log
+import LogFormat
+import LogStore
 import Synchronization
-import ToolArguments
+import Terminal
 
 /// Reads the statements of a log that define tables, before the rows of the log are read. The schema has the definitions of today. To find
 /// the definition of a table at an earlier time, all later changes of the table must be known. This reads event headers and QUERY events.

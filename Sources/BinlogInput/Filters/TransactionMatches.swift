@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// Which options of a ``TransactionFilter`` match a transaction of the input. Options that match nothing are reported.
 package struct TransactionMatches {

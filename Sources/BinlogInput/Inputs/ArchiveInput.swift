@@ -1,9 +1,10 @@
 import Archive
 import Common
 import Glibc
-import Log
+import LogFormat
+import LogStore
 import Synchronization
-import ToolArguments
+import Terminal
 
 /// An archive as an input. Its end is fixed when it is opened, so each pass of a tool reads the same entries.
 ///

@@ -1,8 +1,8 @@
 import Common
 import Glibc
-import Log
+import LogStore
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// Reads a file or a pipe from its beginning to its end in large pieces, and skips the parts that are not needed.
 ///

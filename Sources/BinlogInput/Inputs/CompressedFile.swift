@@ -1,6 +1,6 @@
 import Common
 import Glibc
-import ToolArguments
+import Terminal
 
 /// Reads a file that gzip or zstd compressed, and returns the original bytes.
 package final class CompressedFile {

@@ -1,6 +1,6 @@
 import Glibc
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// Waits at the end of a file until the server writes more, and detects when the server has begun the next file.
 package final class FileGrowth {

@@ -1,10 +1,11 @@
 import Archive
 import Common
 import Glibc
-import Log
+import LogStore
 import MySQLClient
+import MySQLWire
 import ObjectStore
-import ToolArguments
+import Terminal
 
 extension ToolError {
     /// The error for an archive.

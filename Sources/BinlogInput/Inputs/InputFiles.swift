@@ -1,8 +1,10 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import MySQLClient
+import MySQLWire
 import Synchronization
-import ToolArguments
+import Terminal
 
 /// How ``InputFiles`` reads an input.
 package struct InputOptions {

@@ -1,6 +1,6 @@
-import Common
 import Glibc
-import Log
+import LogStore
+import MySQLWire
 import ObjectStore
 
 /// The kind of an input on the command line.

@@ -1,7 +1,7 @@
 import Common
 import Glibc
-import Log
-import ToolArguments
+import LogStore
+import Terminal
 
 /// Reads the segments of a data directory in order, and detects missing files.
 ///

@@ -1,42 +1,42 @@
 /// `GET /v1/consumers`, and the answer to every change of them.
-public struct ConsumersAnswer: Codable, Hashable, Sendable {
-    public var consumers: [ConsumerStatus]
+package struct ConsumersAnswer: Codable, Hashable, Sendable {
+    package var consumers: [ConsumerStatus]
 
-    public init(consumers: [ConsumerStatus]) { self.consumers = consumers }
+    package init(consumers: [ConsumerStatus]) { self.consumers = consumers }
 }
 
 /// A named consumer: a reader for which the log is kept while it is disconnected.
-public struct ConsumerStatus: Codable, Hashable, Sendable {
-    public struct State: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+package struct ConsumerStatus: Codable, Hashable, Sendable {
+    package struct State: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
         /// The log still has everything that it needs.
-        public static let held = State(rawValue: "held")
+        package static let held = State(rawValue: "held")
         /// A part of what it needs is purged.
-        public static let purged = State(rawValue: "purged")
-        public static let allCases = [held, purged]
+        package static let purged = State(rawValue: "purged")
+        package static let allCases = [held, purged]
     }
 
     /// The MySQL user that it logs in as.
-    public var name: String
-    public var state: State
+    package var name: String
+    package var state: State
     /// Whether it is reading, at any node.
-    public var connected: Bool
+    package var connected: Bool
     /// The most bytes of the log that are kept for it, in addition to those that are kept anyway.
-    public var holdBytes: UInt64
+    package var holdBytes: UInt64
     /// Index of the first segment that it needs.
-    public var neededIndex: UInt64
+    package var neededIndex: UInt64
     /// The size of the log from that segment on. It is kept for the consumer, which may have read all of it.
-    public var behindBytes: UInt64
+    package var behindBytes: UInt64
     /// How many transactions it lacks; nil if this is not known, as while it is not connected. Release 0.4.0 does not send it.
     @Nullable package var lagTransactions: UInt64? = nil
     /// See ``ConsumerAddition/expandCompressed``.
-    public var expandCompressed: Bool
+    package var expandCompressed: Bool
     /// Whether the MySQL port has a user of this name. If not, the consumer cannot log in. Nil from older nodes.
-    @Nullable public var isUser: Bool?
+    @Nullable package var isUser: Bool?
 
-    public init(
+    package init(
         name: String, state: State, connected: Bool, holdBytes: UInt64, neededIndex: UInt64, behindBytes: UInt64, expandCompressed: Bool,
         isUser: Bool? = true
     ) {
@@ -62,21 +62,21 @@ public struct ConsumerStatus: Codable, Hashable, Sendable {
 }
 
 /// The body of `POST /v1/consumers`. For a consumer that exists already, nil leaves a value as it is.
-public struct ConsumerAddition: RequestParameters {
+package struct ConsumerAddition: RequestParameters {
     /// The MySQL user that it logs in as.
-    public var name: String
+    package var name: String
     /// The most bytes of the log that are kept for it, in addition to those that are kept anyway.
-    public var holdBytes: ByteAmount?
+    package var holdBytes: ByteAmount?
     /// Whether transactions that `binlog_transaction_compression` has compressed are sent to it uncompressed.
-    public var expandCompressed: Bool?
+    package var expandCompressed: Bool?
 
-    public init(name: String, holdBytes: ByteAmount? = nil, expandCompressed: Bool? = nil) {
+    package init(name: String, holdBytes: ByteAmount? = nil, expandCompressed: Bool? = nil) {
         self.name = name
         self.holdBytes = holdBytes
         self.expandCompressed = expandCompressed
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case name
         case holdBytes = "hold_bytes"
         case expandCompressed = "expand_compressed"
@@ -84,10 +84,10 @@ public struct ConsumerAddition: RequestParameters {
 }
 
 /// The body of `DELETE /v1/consumers`.
-public struct ConsumerRemoval: RequestParameters {
-    public var name: String
+package struct ConsumerRemoval: RequestParameters {
+    package var name: String
 
-    public init(name: String) { self.name = name }
+    package init(name: String) { self.name = name }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name }
+    package enum CodingKeys: CodingKey, CaseIterable { case name }
 }

@@ -1,32 +1,32 @@
 /// `GET /v1/primary`.
-public struct PrimaryAnswer: Codable, Hashable, Sendable {
+package struct PrimaryAnswer: Codable, Hashable, Sendable {
     /// How far the last change of the primary has come.
-    public struct Step: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+    package struct Step: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
         /// The server is the primary.
-        public static let open = Step(rawValue: "open")
+        package static let open = Step(rawValue: "open")
         /// The server is still the primary, and is made read-only so that another one can take its place.
-        public static let leaving = Step(rawValue: "leaving")
+        package static let leaving = Step(rawValue: "leaving")
         /// There is no primary: the former one was closed.
-        public static let closed = Step(rawValue: "closed")
+        package static let closed = Step(rawValue: "closed")
         /// There is no primary: a server is being prepared.
-        public static let chosen = Step(rawValue: "chosen")
+        package static let chosen = Step(rawValue: "chosen")
         /// No server is registered.
-        public static let none = Step(rawValue: "none")
-        public static let allCases = [open, leaving, closed, chosen, none]
+        package static let none = Step(rawValue: "none")
+        package static let allCases = [open, leaving, closed, chosen, none]
     }
 
     /// The server that clients write to; nil while there is none.
-    @Nullable public var server: String?
+    @Nullable package var server: String?
     /// Its address, as `host:port`.
-    @Nullable public var address: String?
+    @Nullable package var address: String?
     /// Increases each time that a primary is closed; 0 if no server is registered.
-    public var epoch: UInt64
-    public var step: Step
+    package var epoch: UInt64
+    package var step: Step
 
-    public init(server: String?, address: String?, epoch: UInt64, step: Step) {
+    package init(server: String?, address: String?, epoch: UInt64, step: Step) {
         self.server = server
         self.address = address
         self.epoch = epoch
@@ -35,36 +35,36 @@ public struct PrimaryAnswer: Codable, Hashable, Sendable {
 }
 
 /// The body of `POST /v1/failover`: asks for another primary.
-public struct FailoverRequest: RequestParameters {
+package struct FailoverRequest: RequestParameters {
     /// The next primary; nil for the best server.
-    public var to: String?
+    package var to: String?
     /// Whether to replace the primary without making it read-only first, even if it still answers.
-    public var force: Bool?
+    package var force: Bool?
     /// The epoch of the primary to replace; nil for any.
-    public var epoch: WholeNumber?
+    package var epoch: WholeNumber?
     /// Whether nothing is changed, and the answer says what would happen.
     package var dryRun: Bool?
 
-    public init(to: String? = nil, force: Bool? = nil, epoch: UInt64? = nil) {
+    package init(to: String? = nil, force: Bool? = nil, epoch: UInt64? = nil) {
         self.to = to
         self.force = force
         self.epoch = epoch.map(WholeNumber.init)
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case to, force, epoch
         case dryRun = "dry_run"
     }
 }
 
 /// The answer to `POST /v1/failover`. The change has begun, and can still be given up.
-public struct FailoverAnswer: Codable, Hashable, Sendable {
+package struct FailoverAnswer: Codable, Hashable, Sendable {
     /// The epoch of the primary that is being replaced. `GET /v1/primary?after=EPOCH` waits for the next one.
-    public var epoch: UInt64
+    package var epoch: UInt64
     /// Only after a dry run.
     package var plan: FailoverPlan?
 
-    public init(epoch: UInt64) { self.epoch = epoch }
+    package init(epoch: UInt64) { self.epoch = epoch }
 }
 
 /// What a request for another primary would do now.
@@ -121,11 +121,11 @@ package struct LongWrite: Codable, Hashable, Sendable {
 }
 
 /// The body of `PUT /v1/failover`.
-public struct FailoverChange: RequestParameters {
+package struct FailoverChange: RequestParameters {
     /// Whether a primary that no longer answers is replaced automatically.
-    public var automatic: Bool
+    package var automatic: Bool
 
-    public init(automatic: Bool) { self.automatic = automatic }
+    package init(automatic: Bool) { self.automatic = automatic }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case automatic }
+    package enum CodingKeys: CodingKey, CaseIterable { case automatic }
 }

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 
 /// `GET /v1/history`.
 package struct HistoryAnswer: Codable, Hashable, Sendable {

@@ -1,10 +1,10 @@
 /// `GET /v1/members`, and the answer to every change of the members.
-public struct MembersAnswer: Codable, Hashable, Sendable {
-    public var members: [MemberStatus]
+package struct MembersAnswer: Codable, Hashable, Sendable {
+    package var members: [MemberStatus]
     /// See ``StatusAnswer/featureLevel``.
-    public var featureLevel: UInt64?
+    package var featureLevel: UInt64?
 
-    public init(members: [MemberStatus], featureLevel: UInt64?) {
+    package init(members: [MemberStatus], featureLevel: UInt64?) {
         self.members = members
         self.featureLevel = featureLevel
     }
@@ -16,39 +16,39 @@ public struct MembersAnswer: Codable, Hashable, Sendable {
 }
 
 /// A member of the cluster, as the node that answers sees it. What that node does not know is nil.
-public struct MemberStatus: Codable, Hashable, Sendable {
-    public struct Role: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+package struct MemberStatus: Codable, Hashable, Sendable {
+    package struct Role: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
-        public static let leader = Role(rawValue: "leader")
-        public static let follower = Role(rawValue: "follower")
-        public static let candidate = Role(rawValue: "candidate")
-        public static let learner = Role(rawValue: "learner")
-        public static let allCases = [leader, follower, candidate, learner]
+        package static let leader = Role(rawValue: "leader")
+        package static let follower = Role(rawValue: "follower")
+        package static let candidate = Role(rawValue: "candidate")
+        package static let learner = Role(rawValue: "learner")
+        package static let allCases = [leader, follower, candidate, learner]
     }
 
-    public var name: String
-    public var role: Role
-    public var reachable: Bool
+    package var name: String
+    package var role: Role
+    package var reachable: Bool
     /// The last entry up to which the member's log is known to equal the leader's.
-    @Nullable public var matchIndex: UInt64?
-    @Nullable public var appliedIndex: UInt64?
+    @Nullable package var matchIndex: UInt64?
+    @Nullable package var appliedIndex: UInt64?
     /// Its addresses, as `host:port`.
-    public var peer: String
-    @Nullable public var mysql: String?
-    @Nullable public var admin: String?
-    @Nullable public var diskFreeBytes: UInt64?
+    package var peer: String
+    @Nullable package var mysql: String?
+    @Nullable package var admin: String?
+    @Nullable package var diskFreeBytes: UInt64?
     /// The release that it runs. Release 0.1.0 does not send it.
-    @Nullable public var version: String?
+    @Nullable package var version: String?
     /// The highest feature level that it supports. Release 0.1.0 does not send it.
-    @Nullable public var featureLevel: UInt64?
+    @Nullable package var featureLevel: UInt64?
     /// How long the node that answers has heard nothing from the member. Members report once a second. Nil if it has never heard from it.
-    @Nullable public var silentSeconds: Double?
+    @Nullable package var silentSeconds: Double?
     /// How long the member's disk has not finished a write or sync; 0 if nothing waits for it. Release 0.3.0 does not send it.
-    @Nullable public var diskStalledSeconds: Double?
+    @Nullable package var diskStalledSeconds: Double?
 
-    public init(
+    package init(
         name: String, role: Role, reachable: Bool, matchIndex: UInt64?, appliedIndex: UInt64?, peer: String, mysql: String?, admin: String?,
         diskFreeBytes: UInt64?, version: String?, featureLevel: UInt64?, silentSeconds: Double? = nil, diskStalledSeconds: Double? = nil
     ) {
@@ -81,41 +81,41 @@ public struct MemberStatus: Codable, Hashable, Sendable {
 }
 
 /// The body of `POST /v1/members`.
-public struct MemberAddition: RequestParameters {
+package struct MemberAddition: RequestParameters {
     /// The node's `--name`.
-    public var name: String
+    package var name: String
     /// The address of its peer port, as `host:port`.
-    public var peer: String
+    package var peer: String
     /// Whether the node may replace a member with its name and address. Releases up to 0.4.0 refuse it.
     package var rejoin: Bool?
 
     /// The port if `peer` has none.
-    public static let defaultPort: UInt16 = 7707
+    package static let defaultPort: UInt16 = 7707
 
-    public init(name: String, peer: String) {
+    package init(name: String, peer: String) {
         self.name = name
         self.peer = peer
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name, peer, rejoin }
+    package enum CodingKeys: CodingKey, CaseIterable { case name, peer, rejoin }
 }
 
 /// The body of `POST /v1/leader/transfer`.
-public struct LeaderTransfer: RequestParameters {
+package struct LeaderTransfer: RequestParameters {
     /// The next leader; nil for the voter whose log is the most complete.
-    public var to: String?
+    package var to: String?
 
-    public init(to: String? = nil) { self.to = to }
+    package init(to: String? = nil) { self.to = to }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case to }
+    package enum CodingKeys: CodingKey, CaseIterable { case to }
 }
 
 /// The answer to `POST /v1/leader/transfer`.
-public struct LeaderAnswer: Codable, Hashable, Sendable {
-    public var leader: String
-    public var term: UInt64
+package struct LeaderAnswer: Codable, Hashable, Sendable {
+    package var leader: String
+    package var term: UInt64
 
-    public init(leader: String, term: UInt64) {
+    package init(leader: String, term: UInt64) {
         self.leader = leader
         self.term = term
     }

@@ -1,51 +1,51 @@
 import Common
 
 /// `GET /v1/replicas`.
-public struct ReplicasAnswer: Codable, Hashable, Sendable {
-    public var replicas: [ReplicaStatus]
+package struct ReplicasAnswer: Codable, Hashable, Sendable {
+    package var replicas: [ReplicaStatus]
 
-    public init(replicas: [ReplicaStatus]) { self.replicas = replicas }
+    package init(replicas: [ReplicaStatus]) { self.replicas = replicas }
 }
 
 /// A connected replica, or another client that reads the binlog.
-public struct ReplicaStatus: Codable, Hashable, Sendable {
-    public struct State: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+package struct ReplicaStatus: Codable, Hashable, Sendable {
+    package struct State: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
         /// The node is sending it transactions.
-        public static let streaming = State(rawValue: "streaming")
+        package static let streaming = State(rawValue: "streaming")
         /// It has everything that is committed.
-        public static let waiting = State(rawValue: "waiting")
-        public static let allCases = [streaming, waiting]
+        package static let waiting = State(rawValue: "waiting")
+        package static let allCases = [streaming, waiting]
     }
 
     /// The connection's number on its node.
-    public var id: UInt64
+    package var id: UInt64
     /// The name of the node that serves it.
-    public var node: String
-    public var user: String
-    public var address: String
-    public var serverID: UInt32
+    package var node: String
+    package var user: String
+    package var address: String
+    package var serverID: UInt32
     /// Nil if the reader did not report one; mysqlbinlog does not.
-    @Nullable public var serverUUID: String?
-    public var state: State
+    @Nullable package var serverUUID: String?
+    package var state: State
     /// The last transaction that was sent to it; nil before the first.
-    @Nullable public var sentGTID: String?
+    @Nullable package var sentGTID: String?
     /// The last transaction that a semi-synchronous replica has acknowledged; nil for other readers.
-    @Nullable public var acknowledgedGTID: String?
+    @Nullable package var acknowledgedGTID: String?
     /// How many committed transactions the replica lacks; nil if this is not known. A semi-synchronous replica has what it has acknowledged.
     /// Other readers are assumed to have what they were sent.
-    @Nullable public var lagTransactions: UInt64?
-    @Nullable public var lagSeconds: Double?
+    @Nullable package var lagTransactions: UInt64?
+    @Nullable package var lagSeconds: Double?
     /// When it began to read: RFC 3339, UTC. Older releases do not send it.
-    @Nullable public var since: String?
+    @Nullable package var since: String?
     /// The name with which it is registered, or else its `report_host`; nil if it has neither. Release 0.4.0 does not send it.
     @Nullable package var name: String? = nil
     /// True if its user name has bounds; nil for other readers. Such a reader has no lag, and no `server_uuid`.
     package var bounded: Bool?
 
-    public init(
+    package init(
         id: UInt64, node: String, user: String, address: String, serverID: UInt32, serverUUID: String?, state: State, sentGTID: String?,
         acknowledgedGTID: String? = nil, lagTransactions: UInt64?, lagSeconds: Double?, since: String? = nil
     ) {
@@ -115,28 +115,28 @@ package struct GoneReplica: Codable, Hashable, Sendable {
 }
 
 /// A replica or another reader that a node has refused recently and not served since.
-public struct RefusedReader: Codable, Hashable, Sendable {
+package struct RefusedReader: Codable, Hashable, Sendable {
     /// The name of the node that refused it.
-    public var node: String
+    package var node: String
     /// Empty if it was refused before its login.
-    public var user: String
+    package var user: String
     /// Without a port.
-    public var address: String
+    package var address: String
     /// The host name that the replica reports; nil if it reported none.
-    @Nullable public var host: String?
+    @Nullable package var host: String?
     /// Nil if it was refused before it asked for events.
-    @Nullable public var serverID: UInt32?
-    @Nullable public var serverUUID: String?
+    @Nullable package var serverID: UInt32?
+    @Nullable package var serverUUID: String?
     /// The times of the first and the last refusal: RFC 3339, UTC.
-    public var first: String
-    public var last: String
+    package var first: String
+    package var last: String
     /// The number of refusals.
-    public var count: UInt64
+    package var count: UInt64
     /// MySQL's number of the last error.
-    public var code: UInt16
-    public var reason: String
+    package var code: UInt16
+    package var reason: String
 
-    public init(
+    package init(
         node: String, user: String, address: String, host: String?, serverID: UInt32?, serverUUID: String?, first: String, last: String,
         count: UInt64, code: UInt16, reason: String
     ) {

@@ -1,13 +1,13 @@
 /// `GET /v1/retention`, and the answer to a change of it.
-public struct RetentionAnswer: Codable, Hashable, Sendable {
+package struct RetentionAnswer: Codable, Hashable, Sendable {
     /// Segments are purged while the log is larger than this; nil for no limit.
-    @Nullable public var retainBytes: UInt64?
+    @Nullable package var retainBytes: UInt64?
     /// Segments are purged once their last event arrived more than this many seconds ago; nil for no limit.
-    @Nullable public var retainAge: UInt64?
+    @Nullable package var retainAge: UInt64?
     /// When a segment has this many bytes, a new one begins. Release 0.3.0 does not send it.
-    @Nullable public var segmentSize: UInt64?
+    @Nullable package var segmentSize: UInt64?
 
-    public init(retainBytes: UInt64?, retainAge: UInt64?, segmentSize: UInt64? = nil) {
+    package init(retainBytes: UInt64?, retainAge: UInt64?, segmentSize: UInt64? = nil) {
         self.retainBytes = retainBytes
         self.retainAge = retainAge
         self.segmentSize = segmentSize
@@ -21,21 +21,21 @@ public struct RetentionAnswer: Codable, Hashable, Sendable {
 }
 
 /// The body of `PUT /v1/retention`.
-public struct RetentionChange: RequestParameters {
+package struct RetentionChange: RequestParameters {
     /// Nil leaves the limit as it is.
-    public var retainBytes: Limit<ByteAmount>?
+    package var retainBytes: Limit<ByteAmount>?
     /// Nil leaves the limit as it is.
-    public var retainAge: Limit<AgeAmount>?
+    package var retainAge: Limit<AgeAmount>?
     /// Nil leaves the size as it is. Release 0.3.0 refuses the key.
-    public var segmentSize: ByteAmount?
+    package var segmentSize: ByteAmount?
 
-    public init(retainBytes: Limit<ByteAmount>? = nil, retainAge: Limit<AgeAmount>? = nil, segmentSize: ByteAmount? = nil) {
+    package init(retainBytes: Limit<ByteAmount>? = nil, retainAge: Limit<AgeAmount>? = nil, segmentSize: ByteAmount? = nil) {
         self.retainBytes = retainBytes
         self.retainAge = retainAge
         self.segmentSize = segmentSize
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case retainBytes = "retain_bytes"
         case retainAge = "retain_age"
         case segmentSize = "segment_size"
@@ -43,26 +43,26 @@ public struct RetentionChange: RequestParameters {
 }
 
 /// The body of `POST /v1/purge`: one of the first three says which segments to purge.
-public struct PurgeRequest: RequestParameters {
+package struct PurgeRequest: RequestParameters {
     /// Purge segments whose transactions are all in this GTID set.
-    public var toGTIDSet: String?
+    package var toGTIDSet: String?
     /// Purge segments while the log is larger.
-    public var keepBytes: ByteAmount?
+    package var keepBytes: ByteAmount?
     /// Purge segments whose last event arrived longer ago.
-    public var keepAge: AgeAmount?
+    package var keepAge: AgeAmount?
     /// Whether to answer what would be purged, and purge nothing.
-    public var dryRun: Bool?
+    package var dryRun: Bool?
     /// Whether to purge segments that are not archived, too. Releases before 0.5.0 refuse the key.
     package var force: Bool?
 
-    public init(toGTIDSet: String? = nil, keepBytes: ByteAmount? = nil, keepAge: AgeAmount? = nil, dryRun: Bool) {
+    package init(toGTIDSet: String? = nil, keepBytes: ByteAmount? = nil, keepAge: AgeAmount? = nil, dryRun: Bool) {
         self.toGTIDSet = toGTIDSet
         self.keepBytes = keepBytes
         self.keepAge = keepAge
         self.dryRun = dryRun
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case toGTIDSet = "to_gtid_set"
         case keepBytes = "keep_bytes"
         case keepAge = "keep_age"
@@ -72,21 +72,21 @@ public struct PurgeRequest: RequestParameters {
 }
 
 /// The answer to `POST /v1/purge`: what was purged, or what would be.
-public struct PurgeAnswer: Codable, Hashable, Sendable {
-    public var dryRun: Bool
+package struct PurgeAnswer: Codable, Hashable, Sendable {
+    package var dryRun: Bool
     /// The number of purged segments, and their size.
-    public var segments: UInt64
-    public var bytes: UInt64
+    package var segments: UInt64
+    package var bytes: UInt64
     /// Index of the first entry that is left; nil if nothing is purged.
-    @Nullable public var firstIndex: UInt64?
+    @Nullable package var firstIndex: UInt64?
     /// All transactions that replicas cannot get after the purge.
-    public var purgedGTIDSet: String
+    package var purgedGTIDSet: String
     /// Readers that need segments which could be purged otherwise.
-    public var heldBy: [PurgeHold]
+    package var heldBy: [PurgeHold]
     /// Readers that lose what they need, because they are behind by more than is kept for them.
-    public var exceeded: [PurgeHold]
+    package var exceeded: [PurgeHold]
 
-    public init(
+    package init(
         dryRun: Bool, segments: UInt64, bytes: UInt64, firstIndex: UInt64?, purgedGTIDSet: String, heldBy: [PurgeHold],
         exceeded: [PurgeHold]
     ) {
@@ -110,29 +110,29 @@ public struct PurgeAnswer: Codable, Hashable, Sendable {
 }
 
 /// A reader or member that still needs a part of the log.
-public struct PurgeHold: Codable, Hashable, Sendable {
-    public struct Kind: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+package struct PurgeHold: Codable, Hashable, Sendable {
+    package struct Kind: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
         /// A connected replica or another client that reads the binlog.
-        public static let reader = Kind(rawValue: "reader")
+        package static let reader = Kind(rawValue: "reader")
         /// A named consumer, connected or not.
-        public static let consumer = Kind(rawValue: "consumer")
+        package static let consumer = Kind(rawValue: "consumer")
         /// A member of the cluster whose log is not complete yet.
-        public static let member = Kind(rawValue: "member")
+        package static let member = Kind(rawValue: "member")
         /// The archive, which does not have these segments yet.
         package static let archive: Kind = Kind(rawValue: "archive")
-        public static let allCases = [reader, consumer, member, archive]
+        package static let allCases = [reader, consumer, member, archive]
     }
 
-    public var kind: Kind
+    package var kind: Kind
     /// The consumer's or the member's name; for a reader, the name of the node that serves it.
-    public var name: String
+    package var name: String
     /// The size of the segments that it needs.
-    public var bytes: UInt64
+    package var bytes: UInt64
 
-    public init(kind: Kind, name: String, bytes: UInt64) {
+    package init(kind: Kind, name: String, bytes: UInt64) {
         self.kind = kind
         self.name = name
         self.bytes = bytes
@@ -140,17 +140,17 @@ public struct PurgeHold: Codable, Hashable, Sendable {
 }
 
 /// One file in the log of the node that answers. `GET /v1/segments` answers a list of them, the oldest first.
-public struct SegmentAnswer: Codable, Hashable, Sendable {
+package struct SegmentAnswer: Codable, Hashable, Sendable {
     /// Index of its first entry.
-    public var firstIndex: UInt64
-    public var path: String
-    public var bytes: UInt64
+    package var firstIndex: UInt64
+    package var path: String
+    package var bytes: UInt64
     /// All transactions that were executed before its first event.
-    public var gtidSetBefore: String
+    package var gtidSetBefore: String
     /// When the leader began the segment: RFC 3339, UTC. Nil if it is not known, as for segments of release 0.1.0.
-    @Nullable public var beganAt: String?
+    @Nullable package var beganAt: String?
 
-    public init(firstIndex: UInt64, path: String, bytes: UInt64, gtidSetBefore: String, beganAt: String? = nil) {
+    package init(firstIndex: UInt64, path: String, bytes: UInt64, gtidSetBefore: String, beganAt: String? = nil) {
         self.firstIndex = firstIndex
         self.path = path
         self.bytes = bytes

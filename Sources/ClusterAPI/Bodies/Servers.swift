@@ -1,12 +1,12 @@
 /// `GET /v1/servers`, and the answer to every change of the servers.
-public struct ServersAnswer: Codable, Hashable, Sendable {
+package struct ServersAnswer: Codable, Hashable, Sendable {
     /// The registered MySQL servers, ordered by name.
-    public var servers: [ServerStatus]
-    public var primary: PrimaryAnswer
+    package var servers: [ServerStatus]
+    package var primary: PrimaryAnswer
     /// Whether a primary that no longer answers is replaced automatically.
-    public var automatic: Bool
+    package var automatic: Bool
     /// What a change of the primary waits for; nil if nothing has to be done.
-    @Nullable public var waitsFor: String?
+    @Nullable package var waitsFor: String?
     /// The server that would replace the primary now; nil if none can. Release 0.4.0 sends neither this nor the following fields.
     @Nullable package var next: String?
     /// Why the primary would not be replaced automatically now, although ``automatic`` is set; otherwise nil.
@@ -14,7 +14,7 @@ public struct ServersAnswer: Codable, Hashable, Sendable {
     package var settings: FailoverSettingsAnswer?
     package var maintenance: [MaintenanceStatus]?
 
-    public init(servers: [ServerStatus], primary: PrimaryAnswer, automatic: Bool, waitsFor: String?) {
+    package init(servers: [ServerStatus], primary: PrimaryAnswer, automatic: Bool, waitsFor: String?) {
         self.servers = servers
         self.primary = primary
         self.automatic = automatic
@@ -29,60 +29,60 @@ public struct ServersAnswer: Codable, Hashable, Sendable {
 }
 
 /// A registered MySQL server, as the node that answers sees it. What that node does not know is nil.
-public struct ServerStatus: Codable, Hashable, Sendable {
-    public struct Role: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+package struct ServerStatus: Codable, Hashable, Sendable {
+    package struct Role: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
-        public static let primary = Role(rawValue: "primary")
-        public static let replica = Role(rawValue: "replica")
+        package static let primary = Role(rawValue: "primary")
+        package static let replica = Role(rawValue: "replica")
         /// It was the primary, and does not replicate again yet. Its tables may have rows that no other server has.
-        public static let left = Role(rawValue: "left")
+        package static let left = Role(rawValue: "left")
         /// No node gets an answer from it.
-        public static let gone = Role(rawValue: "gone")
-        public static let allCases = [primary, replica, left, gone]
+        package static let gone = Role(rawValue: "gone")
+        package static let allCases = [primary, replica, left, gone]
     }
 
     /// How far a former primary has come on its way to becoming a replica.
-    public struct Standing: Word {
-        public let rawValue: String
-        public init(rawValue: String) { self.rawValue = rawValue }
+    package struct Standing: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
 
         /// It is the primary or a replica.
-        public static let member = Standing(rawValue: "member")
+        package static let member = Standing(rawValue: "member")
         /// It may still accept writes, which are not acknowledged.
-        public static let left = Standing(rawValue: "left")
+        package static let left = Standing(rawValue: "left")
         /// It accepts no writes any more. Its tables may have transactions that the cluster does not have.
-        public static let fenced = Standing(rawValue: "fenced")
+        package static let fenced = Standing(rawValue: "fenced")
         /// These transactions are being undone.
-        public static let undoing = Standing(rawValue: "undoing")
+        package static let undoing = Standing(rawValue: "undoing")
         /// They are undone.
-        public static let undone = Standing(rawValue: "undone")
+        package static let undone = Standing(rawValue: "undone")
         /// A person has to decide.
-        public static let held = Standing(rawValue: "held")
-        public static let allCases = [member, left, fenced, undoing, undone, held]
+        package static let held = Standing(rawValue: "held")
+        package static let allCases = [member, left, fenced, undoing, undone, held]
     }
 
-    public var name: String
+    package var name: String
     /// `host:port`.
-    public var address: String
-    public var serverUUID: String
-    public var role: Role
-    public var standing: Standing
+    package var address: String
+    package var serverUUID: String
+    package var role: Role
+    package var standing: Standing
     /// Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.
-    public var priority: UInt64
-    @Nullable public var version: String?
+    package var priority: UInt64
+    @Nullable package var version: String?
     /// Whether ordinary clients cannot write there.
-    @Nullable public var readOnly: Bool?
-    @Nullable public var lagSeconds: UInt64?
+    @Nullable package var readOnly: Bool?
+    @Nullable package var lagSeconds: UInt64?
     /// Transactions that the cluster has and the server does not have yet.
-    @Nullable public var missingGTIDSet: String?
+    @Nullable package var missingGTIDSet: String?
     /// Transactions that only the server has.
-    @Nullable public var surplusGTIDSet: String?
+    @Nullable package var surplusGTIDSet: String?
     /// The names of the nodes that get answers from it.
-    public var reachedBy: [String]
+    package var reachedBy: [String]
     /// What is wrong there, and what to do about it. Empty if nothing needs attention.
-    public var problems: [String]
+    package var problems: [String]
     /// Nil if it has none. Release 0.4.0 sends neither this nor the following fields.
     @Nullable package var zone: String?
     /// Whether it could replace the primary now. False for the primary.
@@ -90,7 +90,7 @@ public struct ServerStatus: Codable, Hashable, Sendable {
     /// Why it would be the next primary, why another candidate comes first, or why it is not a candidate. Nil for the primary.
     @Nullable package var choice: String?
 
-    public init(
+    package init(
         name: String, address: String, serverUUID: String, role: Role, standing: Standing, priority: UInt64, version: String?,
         readOnly: Bool?, lagSeconds: UInt64?, missingGTIDSet: String?, surplusGTIDSet: String?, reachedBy: [String], problems: [String]
     ) {
@@ -125,63 +125,63 @@ public struct ServerStatus: Codable, Hashable, Sendable {
 }
 
 /// The body of `POST /v1/servers`: adds a server, or changes the address, password or priority of one.
-public struct ServerAddition: RequestParameters, CustomStringConvertible {
-    public var name: String
+package struct ServerAddition: RequestParameters, CustomStringConvertible {
+    package var name: String
     /// `mysql://user@host:port?…`.
-    public var url: String
+    package var url: String
     /// Nil keeps the stored password if the URL stays the same.
-    public var password: String?
+    package var password: String?
     /// Nil keeps the priority; it is 100 for a new server.
-    public var priority: WholeNumber?
+    package var priority: WholeNumber?
     /// Nil keeps the zone; an empty text removes it.
     package var zone: String?
 
-    public init(name: String, url: String, password: String? = nil, priority: UInt64? = nil) {
+    package init(name: String, url: String, password: String? = nil, priority: UInt64? = nil) {
         self.name = name
         self.url = url
         self.password = password
         self.priority = priority.map(WholeNumber.init)
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name, url, password, priority, zone }
+    package enum CodingKeys: CodingKey, CaseIterable { case name, url, password, priority, zone }
 
     /// Without the password, and without the URL, which may contain one.
-    public var description: String { "ServerAddition(\(name))" }
+    package var description: String { "ServerAddition(\(name))" }
 }
 
 /// The body of `DELETE /v1/servers`.
-public struct ServerRemoval: RequestParameters {
-    public var name: String
+package struct ServerRemoval: RequestParameters {
+    package var name: String
 
-    public init(name: String) { self.name = name }
+    package init(name: String) { self.name = name }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name }
+    package enum CodingKeys: CodingKey, CaseIterable { case name }
 }
 
 /// The body of `POST /v1/servers/{name}/trim`: the transactions in the binary log of a former primary that has crashed and is not started yet.
-public struct BinlogContent: RequestParameters {
+package struct BinlogContent: RequestParameters {
     /// The transactions in the last file. They can be removed only from this file.
-    public var gtidSet: String
+    package var gtidSet: String
     /// The transactions in earlier files.
-    public var earlierGTIDSet: String
+    package var earlierGTIDSet: String
 
-    public init(gtidSet: String, earlierGTIDSet: String) {
+    package init(gtidSet: String, earlierGTIDSet: String) {
         self.gtidSet = gtidSet
         self.earlierGTIDSet = earlierGTIDSet
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case gtidSet = "gtid_set"
         case earlierGTIDSet = "earlier_gtid_set"
     }
 }
 
 /// The answer to `POST /v1/servers/{name}/trim`.
-public struct TrimAnswer: Codable, Hashable, Sendable {
+package struct TrimAnswer: Codable, Hashable, Sendable {
     /// The transactions that the cluster does not have and never will: they can be cut from the binary log.
-    public var gtidSet: String
+    package var gtidSet: String
 
-    public init(gtidSet: String) { self.gtidSet = gtidSet }
+    package init(gtidSet: String) { self.gtidSet = gtidSet }
 
     enum CodingKeys: String, CodingKey { case gtidSet = "gtid_set" }
 }

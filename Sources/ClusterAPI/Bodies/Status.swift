@@ -1,40 +1,40 @@
-import Common
+import LogFormat
 
 /// `GET /v1/status`: the cluster, as the node that answers sees it.
-public struct StatusAnswer: Codable, Hashable, Sendable {
+package struct StatusAnswer: Codable, Hashable, Sendable {
     /// The release of the node that answers.
-    public var version: String
+    package var version: String
     /// The feature level of the cluster's log. It rises by itself once all members support a higher one. Release 0.1.0 does not send it.
-    public var featureLevel: UInt64?
+    package var featureLevel: UInt64?
     /// Nil until the cluster exists.
-    @Nullable public var clusterID: String?
+    @Nullable package var clusterID: String?
     /// The name of the node that answers.
-    public var node: String
+    package var node: String
     /// Nil if no leader is known.
-    @Nullable public var leader: String?
-    public var term: UInt64
-    public var commitIndex: UInt64
-    public var appliedIndex: UInt64
+    @Nullable package var leader: String?
+    package var term: UInt64
+    package var commitIndex: UInt64
+    package var appliedIndex: UInt64
     /// The server ID and UUID that Kingbus reports to MySQL servers. Both are derived from the cluster's ID, and nil until there is one.
-    @Nullable public var serverID: UInt32?
-    @Nullable public var serverUUID: String?
-    public var executedGTIDSet: String
-    public var purgedGTIDSet: String
+    @Nullable package var serverID: UInt32?
+    @Nullable package var serverUUID: String?
+    package var executedGTIDSet: String
+    package var purgedGTIDSet: String
     /// Empty if nothing needs attention.
-    public var alerts: [AlertAnswer]
-    public var members: [MemberStatus]
-    public var upstream: UpstreamStatusAnswer
-    public var replicas: [ReplicaStatus]
+    package var alerts: [AlertAnswer]
+    package var members: [MemberStatus]
+    package var upstream: UpstreamStatusAnswer
+    package var replicas: [ReplicaStatus]
     /// The latest first. Release 0.4.0 does not send it.
     package var goneReplicas: [GoneReplica]?
     /// Release 0.1.0 does not send it.
-    public var refused: [RefusedReader]?
+    package var refused: [RefusedReader]?
     /// Releases before 0.5.0 do not send it.
     package var maintenance: [MaintenanceStatus]?
     /// Only if the cluster has an archive.
     package var archive: ArchiveAnswer?
 
-    public init(
+    package init(
         version: String, featureLevel: UInt64?, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
         appliedIndex: UInt64, serverID: UInt32?, serverUUID: String?, executedGTIDSet: String, purgedGTIDSet: String,
         alerts: [AlertAnswer], members: [MemberStatus], upstream: UpstreamStatusAnswer, replicas: [ReplicaStatus], refused: [RefusedReader]?
@@ -75,14 +75,14 @@ public struct StatusAnswer: Codable, Hashable, Sendable {
 }
 
 /// Something that needs a person's attention.
-public struct AlertAnswer: Codable, Hashable, Sendable {
+package struct AlertAnswer: Codable, Hashable, Sendable {
     /// For programs, in snake case.
-    public var code: String
-    public var message: String
+    package var code: String
+    package var message: String
     /// What to do about it.
-    public var hint: String
+    package var hint: String
 
-    public init(code: String, message: String, hint: String) {
+    package init(code: String, message: String, hint: String) {
         self.code = code
         self.message = message
         self.hint = hint

@@ -1,31 +1,31 @@
 /// What the connection to the upstream is doing.
-public struct UpstreamState: Word {
-    public let rawValue: String
-    public init(rawValue: String) { self.rawValue = rawValue }
+package struct UpstreamState: Word {
+    package let rawValue: String
+    package init(rawValue: String) { self.rawValue = rawValue }
 
-    public static let running = UpstreamState(rawValue: "running")
-    public static let connecting = UpstreamState(rawValue: "connecting")
-    public static let stopped = UpstreamState(rawValue: "stopped")
+    package static let running = UpstreamState(rawValue: "running")
+    package static let connecting = UpstreamState(rawValue: "connecting")
+    package static let stopped = UpstreamState(rawValue: "stopped")
     /// It cannot go on until a person decides; the reason names the choices.
-    public static let blocked = UpstreamState(rawValue: "blocked")
-    public static let allCases = [running, connecting, stopped, blocked]
+    package static let blocked = UpstreamState(rawValue: "blocked")
+    package static let allCases = [running, connecting, stopped, blocked]
 }
 
 /// `GET /v1/upstream`, and the answer to every change of the upstream.
-public struct UpstreamAnswer: Codable, Hashable, Sendable {
+package struct UpstreamAnswer: Codable, Hashable, Sendable {
     /// Without passwords.
-    public var urls: [String]
+    package var urls: [String]
     /// Rises with every change. A change may name the version that it replaces.
-    public var version: UInt64
+    package var version: UInt64
     /// Whether the cluster should pull from the upstream.
-    public var started: Bool
+    package var started: Bool
     /// Whether a password is stored. The password itself is never sent.
-    public var hasPassword: Bool
-    public var state: UpstreamState
+    package var hasPassword: Bool
+    package var state: UpstreamState
     /// Why nothing is pulled; nil while events are pulled.
-    @Nullable public var reason: String?
+    @Nullable package var reason: String?
 
-    public init(urls: [String], version: UInt64, started: Bool, hasPassword: Bool, state: UpstreamState, reason: String?) {
+    package init(urls: [String], version: UInt64, started: Bool, hasPassword: Bool, state: UpstreamState, reason: String?) {
         self.urls = urls
         self.version = version
         self.started = started
@@ -42,27 +42,27 @@ public struct UpstreamAnswer: Codable, Hashable, Sendable {
 }
 
 /// The upstream in `GET /v1/status`.
-public struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
-    public var state: UpstreamState
+package struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
+    package var state: UpstreamState
     /// Nil if no upstream is set.
-    @Nullable public var host: String?
-    @Nullable public var port: UInt16?
+    @Nullable package var host: String?
+    @Nullable package var port: UInt16?
     /// Why nothing is pulled; nil while events are pulled.
-    @Nullable public var reason: String?
+    @Nullable package var reason: String?
     /// Whether the upstream's transactions are durable here before its clients get their acknowledgement.
-    public var semiSync: Bool
+    package var semiSync: Bool
     /// Transactions that the upstream has purged and the cluster does not have.
-    public var missingGTIDSet: String
+    package var missingGTIDSet: String
     /// Transactions that the cluster has and the upstream does not.
-    public var errantGTIDSet: String
+    package var errantGTIDSet: String
     /// Nil if it is not known.
-    @Nullable public var lagBytes: UInt64?
-    @Nullable public var lagSeconds: Double?
+    @Nullable package var lagBytes: UInt64?
+    @Nullable package var lagSeconds: Double?
     /// The `server_id` and `server_uuid` of the server that wrote the log's last events; nil if they are not known. Release 0.4.0 does not send them.
     package var serverID: UInt32?
     package var serverUUID: String?
 
-    public init(
+    package init(
         state: UpstreamState, host: String?, port: UInt16?, reason: String?, semiSync: Bool, missingGTIDSet: String, errantGTIDSet: String,
         lagBytes: UInt64?, lagSeconds: Double?
     ) {
@@ -90,42 +90,42 @@ public struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
 }
 
 /// The body of `PUT /v1/upstream`.
-public struct UpstreamChange: RequestParameters, CustomStringConvertible {
+package struct UpstreamChange: RequestParameters, CustomStringConvertible {
     /// The candidates, as `mysql://user@host:port?…`.
-    public var urls: [String]
+    package var urls: [String]
     /// Nil keeps the stored password.
-    public var password: String?
+    package var password: String?
     /// The version of the upstream that the sender has seen; nil replaces any version.
-    public var version: WholeNumber?
+    package var version: WholeNumber?
     /// Whether to replace the server in use even if nothing can be pulled from the new ones now. Release 0.1.0 refuses the key.
-    public var force: Bool?
+    package var force: Bool?
 
-    public init(urls: [String], password: String? = nil, version: UInt64? = nil, force: Bool? = nil) {
+    package init(urls: [String], password: String? = nil, version: UInt64? = nil, force: Bool? = nil) {
         self.urls = urls
         self.password = password
         self.version = version.map(WholeNumber.init)
         self.force = force
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case urls, password, version, force }
+    package enum CodingKeys: CodingKey, CaseIterable { case urls, password, version, force }
 
     /// Without the password, and without the URLs, which may contain one.
-    public var description: String { "UpstreamChange(\(urls.count) urls, version \(version.map { "\($0.value)" } ?? "any"))" }
+    package var description: String { "UpstreamChange(\(urls.count) urls, version \(version.map { "\($0.value)" } ?? "any"))" }
 }
 
 /// The body of `POST /v1/upstream/skip`.
-public struct UpstreamSkip: RequestParameters {
+package struct UpstreamSkip: RequestParameters {
     /// Transactions that the log will never contain.
-    public var gtidSet: String
+    package var gtidSet: String
     /// Whether to accept the gap even if no server of the upstream reports that it has purged them.
-    public var force: Bool?
+    package var force: Bool?
 
-    public init(gtidSet: String, force: Bool? = nil) {
+    package init(gtidSet: String, force: Bool? = nil) {
         self.gtidSet = gtidSet
         self.force = force
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case gtidSet = "gtid_set"
         case force
     }

@@ -1,23 +1,23 @@
 /// The body of `POST /v1/upstream/switch`.
-public struct UpstreamSwitch: RequestParameters, CustomStringConvertible {
+package struct UpstreamSwitch: RequestParameters, CustomStringConvertible {
     /// The server to pull from, as `mysql://user@host:port?…`. It replaces all servers of the upstream.
-    public var url: String
+    package var url: String
     /// Nil keeps the stored password if the server is one of the upstream's already.
-    public var password: String?
+    package var password: String?
     /// The version of the upstream that the sender has seen; nil replaces any version.
-    public var version: WholeNumber?
+    package var version: WholeNumber?
     /// Whether to accept that the server lacks transactions of the log, or has others in addition.
-    public var force: Bool?
+    package var force: Bool?
 
-    public init(url: String, password: String? = nil, version: UInt64? = nil, force: Bool? = nil) {
+    package init(url: String, password: String? = nil, version: UInt64? = nil, force: Bool? = nil) {
         self.url = url
         self.password = password
         self.version = version.map(WholeNumber.init)
         self.force = force
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case url, password, version, force }
+    package enum CodingKeys: CodingKey, CaseIterable { case url, password, version, force }
 
     /// Without the password, and without the URL, which may contain one.
-    public var description: String { "UpstreamSwitch(version \(version.map { "\($0.value)" } ?? "any"))" }
+    package var description: String { "UpstreamSwitch(version \(version.map { "\($0.value)" } ?? "any"))" }
 }

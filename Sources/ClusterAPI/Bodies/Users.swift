@@ -1,23 +1,23 @@
 /// `GET /v1/users`, and the answer to every change of them.
-public struct UsersAnswer: Codable, Hashable, Sendable {
-    public var users: [UserStatus]
+package struct UsersAnswer: Codable, Hashable, Sendable {
+    package var users: [UserStatus]
     /// After a user got definitions: why the upstream may not answer its questions. Nil if nothing is missing, and in other answers.
     package var warning: String?
 
-    public init(users: [UserStatus]) { self.users = users }
+    package init(users: [UserStatus]) { self.users = users }
 }
 
 /// A user of the MySQL port. Its password is never sent.
-public struct UserStatus: Codable, Hashable, Sendable {
-    public var name: String
+package struct UserStatus: Codable, Hashable, Sendable {
+    package var name: String
     /// The time from which the password before the last change no longer works: RFC 3339, UTC. Nil if only the newest password works.
-    @Nullable public var oldPasswordUntil: String?
+    @Nullable package var oldPasswordUntil: String?
     /// The number of replicas and other readers that are connected as this user, at all nodes.
-    public var replicas: UInt64
+    package var replicas: UInt64
     /// Whether it may ask for the definitions of tables. Releases before 0.5.0 do not send it.
     package var definitions: Bool?
 
-    public init(name: String, oldPasswordUntil: String?, replicas: UInt64) {
+    package init(name: String, oldPasswordUntil: String?, replicas: UInt64) {
         self.name = name
         self.oldPasswordUntil = oldPasswordUntil
         self.replicas = replicas
@@ -31,44 +31,44 @@ public struct UserStatus: Codable, Hashable, Sendable {
 }
 
 /// The body of `POST /v1/users`.
-public struct UserAddition: RequestParameters, CustomStringConvertible {
-    public var name: String
-    public var password: String
+package struct UserAddition: RequestParameters, CustomStringConvertible {
+    package var name: String
+    package var password: String
     /// Whether it may ask for the definitions of tables. If it is nil, a new user may not, and an existing one does not change.
     package var definitions: Bool?
 
-    public init(name: String, password: String) {
+    package init(name: String, password: String) {
         self.name = name
         self.password = password
     }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name, password, definitions }
+    package enum CodingKeys: CodingKey, CaseIterable { case name, password, definitions }
 
     /// Without the password.
-    public var description: String { "UserAddition(\(name))" }
+    package var description: String { "UserAddition(\(name))" }
 }
 
 /// The body of `PUT /v1/users`.
-public struct PasswordChange: RequestParameters, CustomStringConvertible {
-    public var name: String
+package struct PasswordChange: RequestParameters, CustomStringConvertible {
+    package var name: String
     /// The new password.
-    public var password: String
+    package var password: String
     /// How long the old password still works, in seconds or as a text like `1d`. Nil if it stops working at once.
-    public var keepOld: AgeAmount?
+    package var keepOld: AgeAmount?
 
-    public init(name: String, password: String, keepOld: AgeAmount? = nil) {
+    package init(name: String, password: String, keepOld: AgeAmount? = nil) {
         self.name = name
         self.password = password
         self.keepOld = keepOld
     }
 
-    public enum CodingKeys: String, CodingKey, CaseIterable {
+    package enum CodingKeys: String, CodingKey, CaseIterable {
         case name, password
         case keepOld = "keep_old"
     }
 
     /// Without the password.
-    public var description: String { "PasswordChange(\(name))" }
+    package var description: String { "PasswordChange(\(name))" }
 }
 
 /// The body of `PUT /v1/users/{name}/definitions`.
@@ -81,10 +81,10 @@ package struct DefinitionsChange: RequestParameters {
 }
 
 /// The body of `DELETE /v1/users`.
-public struct UserRemoval: RequestParameters {
-    public var name: String
+package struct UserRemoval: RequestParameters {
+    package var name: String
 
-    public init(name: String) { self.name = name }
+    package init(name: String) { self.name = name }
 
-    public enum CodingKeys: CodingKey, CaseIterable { case name }
+    package enum CodingKeys: CodingKey, CaseIterable { case name }
 }

@@ -11,61 +11,61 @@ import Common
 ///     }
 ///
 /// Optional fields may be left out, and null means the same, except in a ``Limit``.
-public protocol RequestParameters: Codable, Hashable, Sendable {
+package protocol RequestParameters: Codable, Hashable, Sendable {
     associatedtype CodingKeys: CodingKey & CaseIterable
 }
 
 /// The body of a change that needs no parameters: `{}`.
-public struct NoParameters: RequestParameters {
-    public init() {}
+package struct NoParameters: RequestParameters {
+    package init() {}
 
-    public enum CodingKeys: CodingKey, CaseIterable {}
+    package enum CodingKeys: CodingKey, CaseIterable {}
 }
 
 /// One of a few words. A newer node may answer with a word that this release does not know: the tools show it as it is.
-public protocol Word: RawRepresentable, CaseIterable, Codable, Hashable, Sendable, CustomStringConvertible where RawValue == String {
+package protocol Word: RawRepresentable, CaseIterable, Codable, Hashable, Sendable, CustomStringConvertible where RawValue == String {
     init(rawValue: String)
 }
 
 extension Word {
-    public var description: String { rawValue }
+    package var description: String { rawValue }
 }
 
 /// A value that is written as `null` if it is not known, so that an answer always has all of its keys.
 @propertyWrapper
-public struct Nullable<Value: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
-    public var wrappedValue: Value?
+package struct Nullable<Value: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
+    package var wrappedValue: Value?
 
-    public init(wrappedValue: Value?) {
+    package init(wrappedValue: Value?) {
         self.wrappedValue = wrappedValue
     }
 
-    public init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         wrappedValue = container.decodeNil() ? nil : try container.decode(Value.self)
     }
 
-    public func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         if let wrappedValue { try container.encode(wrappedValue) } else { try container.encodeNil() }
     }
 }
 
 /// A limit in a request: a value, or null for no limit. A key that is left out leaves the limit as it is.
-public enum Limit<Amount: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
+package enum Limit<Amount: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
     case unlimited
     case at(Amount)
 
-    public var amount: Amount? {
+    package var amount: Amount? {
         if case .at(let amount) = self { amount } else { nil }
     }
 
-    public init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         self = container.decodeNil() ? .unlimited : .at(try container.decode(Amount.self))
     }
 
-    public func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         if let amount { try container.encode(amount) } else { try container.encodeNil() }
     }
@@ -74,39 +74,39 @@ public enum Limit<Amount: Codable & Hashable & Sendable>: Codable, Hashable, Sen
 // The compiler calls these for the properties of bodies.
 extension KeyedDecodingContainer {
     /// An older node may leave the key out.
-    public func decode<Value>(_ type: Nullable<Value>.Type, forKey key: Key) throws -> Nullable<Value> {
+    package func decode<Value>(_ type: Nullable<Value>.Type, forKey key: Key) throws -> Nullable<Value> {
         try decodeIfPresent(type, forKey: key) ?? Nullable(wrappedValue: nil)
     }
 
     /// Null is a value here.
-    public func decodeIfPresent<Amount>(_ type: Limit<Amount>.Type, forKey key: Key) throws -> Limit<Amount>? {
+    package func decodeIfPresent<Amount>(_ type: Limit<Amount>.Type, forKey key: Key) throws -> Limit<Amount>? {
         contains(key) ? try decode(type, forKey: key) : nil
     }
 }
 
 /// A whole number in a request. Foundation's own error for a number that is negative, too large or has a fraction does not name the key.
-public struct WholeNumber: Codable, Hashable, Sendable {
-    public var value: UInt64
+package struct WholeNumber: Codable, Hashable, Sendable {
+    package var value: UInt64
 
-    public init(_ value: UInt64) { self.value = value }
+    package init(_ value: UInt64) { self.value = value }
 
-    public init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         do { value = try container.decode(UInt64.self) } catch { throw decoder.noWholeNumber }
     }
 
-    public func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
+    package func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
 }
 
 /// Bytes in a request: a number, or a text like `64MiB`.
-public struct ByteAmount: Codable, Hashable, Sendable {
-    public var count: UInt64
+package struct ByteAmount: Codable, Hashable, Sendable {
+    package var count: UInt64
 
-    public init(count: UInt64) { self.count = count }
+    package init(count: UInt64) { self.count = count }
 
-    public init(from decoder: any Decoder) throws { count = try decoder.amount(QuantityText.bytes) }
+    package init(from decoder: any Decoder) throws { count = try decoder.amount(QuantityText.bytes) }
 
-    public func encode(to encoder: any Encoder) throws { try count.encode(to: encoder) }
+    package func encode(to encoder: any Encoder) throws { try count.encode(to: encoder) }
 
     /// If a size of the log or the disk is smaller than this, its unit was probably forgotten. No segment is that small.
     package static let smallestLikely: UInt64 = 1 << 20
@@ -121,14 +121,14 @@ public struct ByteAmount: Codable, Hashable, Sendable {
 }
 
 /// A duration in a request: a number of seconds, or a text like `7d`.
-public struct AgeAmount: Codable, Hashable, Sendable {
-    public var seconds: UInt64
+package struct AgeAmount: Codable, Hashable, Sendable {
+    package var seconds: UInt64
 
-    public init(seconds: UInt64) { self.seconds = seconds }
+    package init(seconds: UInt64) { self.seconds = seconds }
 
-    public init(from decoder: any Decoder) throws { seconds = try decoder.amount(QuantityText.seconds) }
+    package init(from decoder: any Decoder) throws { seconds = try decoder.amount(QuantityText.seconds) }
 
-    public func encode(to encoder: any Encoder) throws { try seconds.encode(to: encoder) }
+    package func encode(to encoder: any Encoder) throws { try seconds.encode(to: encoder) }
 }
 
 extension Decoder {

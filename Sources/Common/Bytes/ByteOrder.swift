@@ -1,12 +1,12 @@
 /// Up to eight bytes as an integer, the first the lowest.
-@inline(__always)
-func littleEndian(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+@inlinable @inline(__always)
+package func littleEndian(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
     guard let start = bytes.baseAddress, bytes.count > 0 else { return 0 }
     return bytes.count >= 8 ? UInt64(littleEndian: start.loadUnaligned(as: UInt64.self)) : littleEndian(start, below8: bytes.count)
 }
 
 /// 1 to 7 bytes as an integer, the first the lowest. They are read in pieces that may overlap, so that no byte after them is read.
-@inline(__always)
+@inlinable @inline(__always)
 func littleEndian(_ start: UnsafeRawPointer, below8 count: Int) -> UInt64 {
     if count >= 4 {
         let low = UInt64(UInt32(littleEndian: start.loadUnaligned(as: UInt32.self)))
@@ -20,8 +20,8 @@ func littleEndian(_ start: UnsafeRawPointer, below8 count: Int) -> UInt64 {
 }
 
 /// Up to eight bytes as an integer, the first the highest.
-@inline(__always)
-func bigEndian(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+@inlinable @inline(__always)
+package func bigEndian(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
     let unused = UInt64(truncatingIfNeeded: 8 &* (8 &- min(8, bytes.count)))
     return littleEndian(bytes).byteSwapped >> unused
 }

@@ -107,7 +107,7 @@ extension ByteSink {
     }
 
     /// Appends `value` with zeros in front, `width` digits in all (1 to 20); if it has more digits, the highest are left out.
-    mutating func append(decimal value: UInt64, width: Int) {
+    package mutating func append(decimal value: UInt64, width: Int) {
         if width > 8 { append(decimal: value / eightDigitLimit, width: width - 8) }
         let count = min(width, 8)
         let digits = (eightDigits(value % eightDigitLimit) | asciiZeros) >> UInt64(8 * (8 - count))
@@ -116,7 +116,7 @@ extension ByteSink {
     }
 
     /// Appends two lower-case hexadecimal digits a byte.
-    mutating func append(hex bytes: UnsafeRawBufferPointer) { inParts(bytes) { $0.append(hexPart: $1) } }
+    package mutating func append(hex bytes: UnsafeRawBufferPointer) { inParts(bytes) { $0.append(hexPart: $1) } }
 
     private mutating func append(hexPart bytes: UnsafeRawBufferPointer) {
         let target = reserve(bytes.count * 2)
@@ -190,7 +190,7 @@ private func base64Digit(_ value: UInt32) -> UInt8 {
 }
 
 /// 10^0 to 10^19; they live as long as the program.
-nonisolated(unsafe) let powersOfTen: UnsafeMutablePointer<UInt64> = {
+package nonisolated(unsafe) let powersOfTen: UnsafeMutablePointer<UInt64> = {
     let powers = UnsafeMutablePointer<UInt64>.allocate(capacity: 20)
     var power: UInt64 = 1
     for index in 0..<20 {

@@ -161,7 +161,7 @@ extension ByteSink {
     }
 
     @inlinable @inline(__always)
-    mutating func append(_ bytes: UnsafeRawBufferPointer) {
+    package mutating func append(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }
         reserve(bytes.count).copyMemory(from: start, byteCount: bytes.count)
         advance(bytes.count)

@@ -3,14 +3,14 @@
 ///
 /// The first bit is the sign, set for a positive number; a negative one has every bit inverted.
 /// Source: `decimal2bin` in MySQL's `decimal.cc`.
-struct DecimalFormat {
+package struct DecimalFormat {
     var integerDigits: Int
     var fractionDigits: Int
 
     /// - Parameters:
     ///   - precision: Digits in all: 1 to 65, and at least `scale`.
     ///   - scale: Digits after the point: 0 to 30 as servers allow it.
-    init(precision: UInt8, scale: UInt8) {
+    package init(precision: UInt8, scale: UInt8) {
         integerDigits = Int(precision) - Int(scale)
         fractionDigits = Int(scale)
     }
@@ -45,7 +45,7 @@ struct DecimalFormat {
     /// Appends the number without zeros at its beginning, except one before the point, and with all digits after the point.
     ///
     /// - Parameter bytes: ``byteCount`` of them.
-    func write(_ bytes: UnsafeRawBufferPointer, into sink: inout ByteSink) {
+    package func write(_ bytes: UnsafeRawBufferPointer, into sink: inout ByteSink) {
         let isNegative = bytes[0] & 0x80 == 0
         if isNegative { sink.append(UInt8(ascii: "-")) }
         var offset = 0

@@ -1,6 +1,6 @@
 extension ByteSink {
     /// The notation of a number: where it has a point, and whether it has an exponent.
-    enum NumberStyle {
+    package enum NumberStyle {
         /// As a server prints a DOUBLE: `1`, `0.5`, `1e15`, `1.5e-20`.
         case plain
         /// As a server prints a double inside JSON: like `plain`, but with `.0` if there is neither a point nor an exponent.
@@ -11,13 +11,13 @@ extension ByteSink {
 
     /// Appends the shortest digits that parse to `value` again. The values `nan`, `inf` and `-inf`, which no column has, are written as these
     /// names.
-    mutating func append(_ value: Double, style: NumberStyle = .plain) {
+    package mutating func append(_ value: Double, style: NumberStyle = .plain) {
         guard value.isFinite else { return append(named: value) }
         append(ShortestDecimal(value), isNegative: value.sign == .minus, style: style)
     }
 
     /// Appends the shortest digits that parse to `value` again.
-    mutating func append(_ value: Float, style: NumberStyle = .plain) {
+    package mutating func append(_ value: Float, style: NumberStyle = .plain) {
         guard value.isFinite else { return append(named: Double(value)) }
         append(ShortestDecimal(value), isNegative: value.sign == .minus, style: style)
     }

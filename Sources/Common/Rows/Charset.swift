@@ -47,7 +47,7 @@ public enum Charset: UInt8, Hashable, Sendable, CaseIterable {
     }
 
     /// The bytes of a comma.
-    var comma: [UInt8] {
+    package var comma: [UInt8] {
         let comma = UInt8(ascii: ",")
         return switch self {
         case .ucs2, .utf16: [0, comma]
@@ -58,7 +58,7 @@ public enum Charset: UInt8, Hashable, Sendable, CaseIterable {
     }
 
     /// Whether its bytes are UTF-8, or are read as UTF-8.
-    var isUTF8: Bool {
+    package var isUTF8: Bool {
         switch self {
         case .unknown, .binary, .utf8mb3, .utf8mb4: true
         default: false

@@ -120,12 +120,12 @@ public enum ColumnKind: Hashable, Sendable {
     }
 
     /// How the length of a value is found: it is fixed, or stored before the value in this number of bytes.
-    enum Layout {
+    package enum Layout {
         case fixed(Int)
         case prefixed(Int)
     }
 
-    var layout: Layout {
+    package var layout: Layout {
         switch self {
         case .integer(let byteCount, _), .enumeration(let byteCount), .set(let byteCount): .fixed(Int(byteCount))
         case .float, .oldTimestamp: .fixed(4)

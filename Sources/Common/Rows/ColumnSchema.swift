@@ -88,7 +88,7 @@ public struct ColumnSchema: Hashable, Sendable {
         return [bytes, bytes - 1].contains { $0 % characters == 0 && 1...Self.longestCharacterBytes ~= $0 / characters }
     }
 
-    func apply(to column: inout TableMapEvent.Column) {
+    package func apply(to column: inout TableMapEvent.Column) {
         if column.name == nil { column.name = name }
         if column.isVisible == nil { column.isVisible = isVisible }
         column.isGenerated = isGenerated

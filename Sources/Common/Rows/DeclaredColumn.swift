@@ -1,8 +1,8 @@
 /// A column as a statement defines it. The column that the server creates also depends on the charset of the table.
-struct DeclaredColumn: Hashable, Sendable {
-    var schema: ColumnSchema
+package struct DeclaredColumn: Hashable, Sendable {
+    package var schema: ColumnSchema
     /// Whether the definition names a charset, even an unknown one. Otherwise the column has the charset of its table.
-    var hasCharset = false
+    package var hasCharset = false
     var isPrimaryKey = false
     /// The foreign key that the definition contains, if any.
     var parent: ForeignKey?
@@ -13,9 +13,9 @@ struct DeclaredColumn: Hashable, Sendable {
     /// The value of DEFAULT at the time of the statement; nil if the definition has none.
     var initialValue: InitialValue?
     /// Whether it has AUTO_INCREMENT.
-    var isNumbered = false
+    package var isNumbered = false
     /// MariaDB's COMPRESSED.
-    var isCompressed = false
+    package var isCompressed = false
 
     init(_ schema: ColumnSchema) { self.schema = schema }
 
@@ -24,14 +24,14 @@ struct DeclaredColumn: Hashable, Sendable {
 
     /// Whether the server may have made the column NOT NULL. A strict server refuses the statement then if a row has NULL, and others store
     /// another value.
-    func refusesNull(_ clock: StatementClock) -> Bool { isMandatory || isNumbered || hasOldTimestampRules(clock) }
+    package func refusesNull(_ clock: StatementClock) -> Bool { isMandatory || isNumbered || hasOldTimestampRules(clock) }
 
     private func hasOldTimestampRules(_ clock: StatementClock) -> Bool {
         schema.type == "timestamp" && isNullable != true && !clock.hasExplicitDefaults
     }
 
     /// The value that the rows of a table get if the column is added.
-    func valueOfExistingRows(_ clock: StatementClock) -> InitialValue {
+    package func valueOfExistingRows(_ clock: StatementClock) -> InitialValue {
         if isNumbered || schema.isGenerated { return .unknown }
         return initialValue ?? (defaultValue != nil || hasOldTimestampRules(clock) ? .unknown : isMandatory ? .implicit : .null)
     }
@@ -48,7 +48,7 @@ struct DeclaredColumn: Hashable, Sendable {
     /// The column that the server creates from the definition.
     ///
     /// - Parameter charset: The table's; nil if that is not known.
-    func column(inTableOf charset: Charset?) -> ColumnSchema {
+    package func column(inTableOf charset: Charset?) -> ColumnSchema {
         var column = schema
         if !hasCharset { column.charset = charset }
         column.settle()
@@ -72,15 +72,15 @@ extension ColumnSchema {
     private static let maxVarcharBytes = 65_535
 
     /// Whether the values are text, which includes ENUM and SET.
-    var holdsText: Bool { ["char", "varchar", "enum", "set"].contains(type) || type.hasSuffix("text") }
+    package var holdsText: Bool { ["char", "varchar", "enum", "set"].contains(type) || type.hasSuffix("text") }
 
-    var holdsBytes: Bool { ["binary", "varbinary"].contains(type) || type.hasSuffix("blob") }
+    package var holdsBytes: Bool { ["binary", "varbinary"].contains(type) || type.hasSuffix("blob") }
 
     /// Bytes that a value of a TEXT or BLOB type has at most; nil for other types.
-    var capacity: Int? { (Self.texts.firstIndex(of: type) ?? Self.blobs.firstIndex(of: type)).map { Self.capacities[$0] } }
+    package var capacity: Int? { (Self.texts.firstIndex(of: type) ?? Self.blobs.firstIndex(of: type)).map { Self.capacities[$0] } }
 
     /// Whether the statement does not show which column the server has created.
-    var isUnsettled: Bool {
+    package var isUnsettled: Bool {
         switch type {
         // If the charset does not have a character of a label, the server stores a question mark.
         case "enum", "set": labels.contains { charset?.holds($0) == false }
@@ -124,7 +124,7 @@ extension ColumnSchema {
     /// Changes the charset of text as CONVERT TO CHARACTER SET does. A TEXT column gets a type that holds as many characters as before.
     ///
     /// - Returns: Whether the column's new definition is known.
-    mutating func convert(to charset: Charset?) -> Bool {
+    package mutating func convert(to charset: Charset?) -> Bool {
         // An ENUM with CHARACTER SET binary is not converted.
         guard holdsText, self.charset != .binary else { return true }
         // Servers do not convert the labels of ENUM and SET. They read the same bytes as text in the new charset.
@@ -142,7 +142,7 @@ extension ColumnSchema {
 }
 
 extension String {
-    var isASCII: Bool { utf8.allSatisfy { $0 < 0x80 } }
+    package var isASCII: Bool { utf8.allSatisfy { $0 < 0x80 } }
 
     /// Without the spaces at the end, which ENUM and SET do not keep.
     fileprivate var withoutTrailingSpaces: String {
@@ -151,7 +151,7 @@ extension String {
 }
 
 /// The value that ADD COLUMN gives to the rows that a table has.
-enum InitialValue: Hashable, Sendable {
+package enum InitialValue: Hashable, Sendable {
     case null
     /// The implicit default value of the type.
     case implicit

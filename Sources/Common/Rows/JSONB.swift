@@ -3,7 +3,7 @@
 /// Damaged bytes cannot do harm. A value must lie inside the container that refers to it, and nesting is limited. All visited values together
 /// may not have more bytes than the document, so offsets that overlap or form a loop cause an error.
 /// Source: `json_binary.h` and `json_binary.cc` in MySQL.
-enum JSONB {
+package enum JSONB {
     /// As `JSON_DOCUMENT_MAX_DEPTH`.
     static let maxDepth = 100
 
@@ -11,7 +11,7 @@ enum JSONB {
     static let largeObject: UInt8 = 1
     static let smallArray: UInt8 = 2
     static let largeArray: UInt8 = 3
-    static let literal: UInt8 = 4
+    package static let literal: UInt8 = 4
     static let int16: UInt8 = 5
     static let uint16: UInt8 = 6
     static let int32: UInt8 = 7
@@ -22,7 +22,7 @@ enum JSONB {
     static let string: UInt8 = 12
     static let opaque: UInt8 = 15
 
-    static let null: UInt8 = 0
+    package static let null: UInt8 = 0
     static let `true`: UInt8 = 1
     static let `false`: UInt8 = 2
 

@@ -6,7 +6,7 @@ public struct LoggedStatement: Hashable, Sendable, CustomStringConvertible {
     public let place: String
     /// The beginning of its text, on one line.
     public let excerpt: String
-    var clock = StatementClock()
+    package var clock = StatementClock()
 
     public var description: String { "\(excerpt) (\(place))" }
 }
@@ -34,12 +34,12 @@ public struct SchemaGap: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The settings of a statement that determine which times it stores.
-struct StatementClock: Hashable, Sendable {
+package struct StatementClock: Hashable, Sendable {
     /// When the statement began, in seconds since 1970; nil if that is not known.
-    var seconds: UInt32?
+    package var seconds: UInt32?
     /// Servers log the fraction and the zone only if the statement has used them.
-    var microseconds: UInt32?
-    var timeZone: String?
+    package var microseconds: UInt32?
+    package var timeZone: String?
     /// Whether explicit_defaults_for_timestamp is known to be on. If it is off, a TIMESTAMP is NOT NULL unless it says NULL, and may have
     /// the current time as its default.
     var hasExplicitDefaults = false
@@ -48,7 +48,7 @@ struct StatementClock: Hashable, Sendable {
     var usesNamedZone: Bool { timeZone != nil && offsetSeconds == nil }
 
     /// Seconds by which the zone is ahead of UTC. Nil for SYSTEM and for names of places, whose rules only the server knows.
-    var offsetSeconds: Int? {
+    package var offsetSeconds: Int? {
         guard let timeZone else { return nil }
         if timeZone == "UTC" { return 0 }
         let parts = timeZone.dropFirst().split(separator: ":").map { UInt8($0) }

@@ -5,8 +5,8 @@
 public final class RowPlan: @unchecked Sendable {
     // This is safe for several threads, because nothing changes after the initializer.
     /// One image's columns, in the order of their values.
-    struct Image {
-        var columns: UnsafeMutableBufferPointer<ColumnPlan>
+    package struct Image {
+        package var columns: UnsafeMutableBufferPointer<ColumnPlan>
         /// A pointer to the first column; not read if there are no columns.
         var base: UnsafeMutablePointer<ColumnPlan>
         /// The ``ColumnPlan/layout`` of each column.
@@ -29,8 +29,8 @@ public final class RowPlan: @unchecked Sendable {
     public let table: TableMapEvent
     /// The event that the plan was made for.
     private let event: RowsEvent
-    let before: Image
-    let after: Image
+    package let before: Image
+    package let after: Image
     private let labels: [LabelTable]
     /// Whether values of some columns may be longer than the TABLE_MAP shows. These are MariaDB's TIME, DATETIME and TIMESTAMP in the format
     /// before MySQL 5.6. Their size depends on the digits of their fraction, which only a schema contains.
@@ -119,8 +119,8 @@ public final class RowPlan: @unchecked Sendable {
 }
 
 /// What the decoder needs to know about a column. It has no references, so copies are cheap.
-struct ColumnPlan {
-    var index: Int
+package struct ColumnPlan {
+    package var index: Int
     var kind: ColumnKind
     var charset: Charset
     /// Bytes of the value. If the value has a length before it, this is the number of bytes of that length, as a negative number.

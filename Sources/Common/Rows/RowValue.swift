@@ -26,7 +26,7 @@ public struct RowValue: BitwiseCopyable, ~Escapable {
     }
 
     @inline(__always)
-    var raw: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: start, count: count) }
+    package var raw: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: start, count: count) }
 
     /// Which column of the table it is, from 0.
     public var columnIndex: Int { column.pointee.index }
@@ -109,7 +109,7 @@ public struct RowValue: BitwiseCopyable, ~Escapable {
     }
 
     /// Appends the whole binary JSON of a partial value; see ``withWholeJSON(_:)``.
-    func appendWholeJSON(to sink: inout ByteSink) throws(CodecError) {
+    package func appendWholeJSON(to sink: inout ByteSink) throws(CodecError) {
         guard let base else { throw CodecError(.unsupported, at: 0, "a change to a JSON value that the event does not have") }
         try JSONDiff.apply(raw, to: base, into: &sink)
     }

@@ -46,7 +46,7 @@ public struct TableToday: Hashable, Sendable {
         /// How it was added; nil if no statement of the log did.
         public var addition: ColumnAddition?
         /// What each statement since then made of it, in their order.
-        var stages: [ColumnStage] = []
+        package var stages: [ColumnStage] = []
     }
 
     /// Whether the table has exactly the columns of the TABLE_MAP, in the same order and unchanged.
@@ -133,8 +133,8 @@ public enum ColumnAspect: Hashable, Sendable, CaseIterable {
 }
 
 /// What one statement made of a column. A value passes all stages of its column, from its own time to today.
-struct ColumnStage: Hashable, Sendable {
-    enum Kind: Hashable, Sendable {
+package struct ColumnStage: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         /// ADD, MODIFY or CHANGE, and the column that the server made of it; nil if the statement does not show that.
         case defined(DeclaredColumn, ColumnSchema?)
         /// CONVERT TO CHARACTER SET; nil if the charset is not known.
@@ -146,8 +146,8 @@ struct ColumnStage: Hashable, Sendable {
         var declared: DeclaredColumn? { if case .defined(let column, _) = self { column } else { nil } }
     }
 
-    var kind: Kind
-    var statement: LoggedStatement
+    package var kind: Kind
+    package var statement: LoggedStatement
 
-    var declared: DeclaredColumn? { kind.declared }
+    package var declared: DeclaredColumn? { kind.declared }
 }

@@ -21,7 +21,7 @@ public struct TableMapEvent: Hashable, Sendable {
     public var fate: TableFate?
 
     /// `TM_GENERATED_INVISIBLE_PK_F` in MySQL.
-    static let generatedKeyFlag: UInt16 = 1 << 2
+    package static let generatedKeyFlag: UInt16 = 1 << 2
     /// Whether the first column is a generated invisible primary key. Only for events of MySQL.
     package var hasGeneratedKey: Bool { flags & Self.generatedKeyFlag != 0 }
 
@@ -42,7 +42,7 @@ public struct TableMapEvent: Hashable, Sendable {
     public enum AddressKind: Hashable, Sendable {
         case uuid, inet4, inet6
 
-        var byteCount: Int { self == .inet4 ? 4 : 16 }
+        package var byteCount: Int { self == .inet4 ? 4 : 16 }
     }
 
     /// A column, as far as it is known.
@@ -124,6 +124,14 @@ public struct TableMapEvent: Hashable, Sendable {
 }
 
 extension TableMapEvent.Column {
+    /// A column of which only the type is known.
+    package init(type: ColumnType, metadata: Int, isNullable: Bool, collation: UInt64? = nil) {
+        self.type = type
+        self.metadata = metadata
+        self.isNullable = isNullable
+        self.collation = collation
+    }
+
     /// Reads one column's part of the metadata block (`read_field_metadata` in `rpl_utility`, `Field::save_field_metadata`).
     fileprivate init(type: ColumnType, metadata reader: inout ByteReader) throws(CodecError) {
         self.type = type

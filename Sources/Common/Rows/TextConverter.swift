@@ -4,7 +4,7 @@ import Glibc
 ///
 /// UTF-8, UTF-16, UTF-32, Latin-1, keybcs2 and ASCII are converted here, the others by iconv, whose descriptor is opened once. Two threads must
 /// not use a converter at the same time.
-final class TextConverter {
+package final class TextConverter {
     let charset: Charset
     private let escapesInvalid: Bool
     private let descriptor: iconv_t?
@@ -13,7 +13,7 @@ final class TextConverter {
     private let exceptions: KeyValuePairs<UInt32, UInt32>
 
     /// - Parameter escapesInvalid: whether a byte that is not part of a character becomes `\xff` instead of U+FFFD.
-    init(_ charset: Charset, escapesInvalid: Bool = false) {
+    package init(_ charset: Charset, escapesInvalid: Bool = false) {
         self.charset = charset
         self.escapesInvalid = escapesInvalid
         exceptions = Self.exceptions(of: charset)
@@ -28,7 +28,7 @@ final class TextConverter {
     ///
     /// - Returns: Whether every byte was part of a character.
     @discardableResult
-    func convert(_ bytes: UnsafeRawBufferPointer, into sink: inout ByteSink) -> Bool {
+    package func convert(_ bytes: UnsafeRawBufferPointer, into sink: inout ByteSink) -> Bool {
         if charset.isASCIISuperset, isASCII(bytes) {
             sink.append(bytes)
             return true
@@ -221,7 +221,7 @@ private let kamenicky: [UInt32] = [
 
 extension ByteSink {
     /// Appends a Unicode scalar, below 0x110000 and not a surrogate, in UTF-8.
-    mutating func append(scalar: UInt32) {
+    package mutating func append(scalar: UInt32) {
         func byte(_ value: UInt32) -> UInt8 { UInt8(truncatingIfNeeded: value) }
         switch scalar {
         case 0..<0x80: append(byte(scalar))

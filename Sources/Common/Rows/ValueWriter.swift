@@ -154,7 +154,7 @@ public struct ValueWriter: ~Copyable {
         sink.append(isZero ? "'" : "','+00:00',@@time_zone)")
     }
 
-    static func write(temporal bytes: UnsafeRawBufferPointer, _ kind: ColumnKind, _ sink: inout ByteSink) {
+    package static func write(temporal bytes: UnsafeRawBufferPointer, _ kind: ColumnKind, _ sink: inout ByteSink) {
         switch kind {
         case .date: sink.append(date: bytes)
         case .time(let digits): sink.append(time: bytes, digits: digits)
@@ -318,7 +318,7 @@ extension ValueWriter {
     /// The format is that of MariaDB's `Field_longstr::uncompress`. The first byte is 0 if the value is not compressed. Otherwise its upper four
     /// bits are the method (8 is zlib), and the bit with the value 8 is set if the zlib header is left out. The lower three bits are the number
     /// of bytes of the length that follows, the highest byte first.
-    static func expand<Result>(compressed bytes: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer?) -> Result) -> Result {
+    package static func expand<Result>(compressed bytes: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer?) -> Result) -> Result {
         guard let header = bytes.first else { return body(bytes) }
         let rest = UnsafeRawBufferPointer(rebasing: bytes.dropFirst())
         if header == 0 { return body(rest) }

@@ -10,7 +10,7 @@ package enum SQLKeyword: String, Hashable, Sendable {
     case uncommitted, union, unlock, use, utc_date, utc_time, utc_timestamp, variables, warnings, `where`, work, write, xor
 
     /// Whether the word must be quoted to be a name or an alias (MySQL manual, "Keywords and Reserved Words").
-    var isReserved: Bool {
+    package var isReserved: Bool {
         switch self {
         case .all, .and, .as, .between, .binary, .by, .case, .character, .collate, .current_date, .current_time, .current_timestamp,
             .current_user, .databases, .default, .distinct, .div, .dual, .false, .for, .from, .high_priority, .in, .interval, .into,

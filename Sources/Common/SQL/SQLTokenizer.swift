@@ -4,7 +4,7 @@
 /// enough.
 package struct SQLTokenizer {
     /// The rules that depend on the session's sql_mode and on the kind of server.
-    struct Mode: Hashable, Sendable {
+    package struct Mode: Hashable, Sendable {
         /// ANSI_QUOTES: `"…"` is a name and not a string.
         var quotesNames = false
         /// Whether a backslash begins an escape sequence in a string. False with NO_BACKSLASH_ESCAPES.
@@ -15,6 +15,17 @@ package struct SQLTokenizer {
         var keepsOtherEscapes = false
         /// Whether words are looked up among the keywords.
         var findsKeywords = true
+
+        package init(
+            quotesNames: Bool = false, hasEscapes: Bool = true, isMariaDB: Bool = false, keepsOtherEscapes: Bool = false,
+            findsKeywords: Bool = true
+        ) {
+            self.quotesNames = quotesNames
+            self.hasEscapes = hasEscapes
+            self.isMariaDB = isMariaDB
+            self.keepsOtherEscapes = keepsOtherEscapes
+            self.findsKeywords = findsKeywords
+        }
     }
 
     private let source: [UInt8]
@@ -41,7 +52,7 @@ package struct SQLTokenizer {
     }
 
     /// All tokens; the last one is ``SQLToken/Kind/end``.
-    static func tokens(of source: [UInt8], version: Int, mode: Mode = Mode()) throws(SQLError) -> [SQLToken] {
+    package static func tokens(of source: [UInt8], version: Int, mode: Mode = Mode()) throws(SQLError) -> [SQLToken] {
         var tokenizer = SQLTokenizer(source, version: version, mode: mode)
         var tokens: [SQLToken] = []
         while true {
@@ -316,10 +327,17 @@ extension SQLTokenizer {
 
 extension SQLError {
     /// 1064 for the text from `offset` on.
-    static func syntax(in source: [UInt8], at offset: Int) -> SQLError {
+    package static func syntax(in source: [UInt8], at offset: Int) -> SQLError {
         let line = source[..<offset].reduce(1) { $1 == 0x0a ? $0 + 1 : $0 }
         // A character has at most four bytes, so these are enough for the message.
         let near = String(decoding: source[offset...].prefix(4 * SQLLimits.maxQuotedCharacters), as: UTF8.self)
         return .syntax(near: near, line: line)
     }
+}
+
+extension UInt8 {
+    package var isASCIIDigit: Bool { self &- 0x30 < 10 }
+    /// A byte of an unquoted identifier: letters, digits, `_`, `$` and everything beyond ASCII (MySQL manual, "Schema Object Names").
+    package var isIdentifier: Bool { isASCIIDigit || (self | 0x20) &- 0x61 < 26 || self == 0x5f || self == 0x24 || self >= 0x80 }
+    package var isSQLSpace: Bool { self == 0x20 || self &- 0x09 < 5 }
 }

@@ -3,7 +3,7 @@ extension Charset {
     static let maxCharacterBytes = 4
 
     /// Bytes that a character has at most (`mbmaxlen`), by which servers compute the length of columns; nil for ``unknown``.
-    var characterBytes: Int? {
+    package var characterBytes: Int? {
         switch self {
         case .unknown: nil
         case .big5, .cp932, .euckr, .gb2312, .gbk, .sjis, .ucs2: 2
@@ -37,7 +37,7 @@ extension Charset {
     }
 
     /// Whether each text of another charset has the same bytes in this one.
-    func readsBytes(of other: Charset) -> Bool {
+    package func readsBytes(of other: Charset) -> Bool {
         if self == other { return self != .unknown }
         switch (other, self) {
         case (.utf8mb3, .utf8mb4): return true

@@ -43,7 +43,7 @@ public struct ColumnChange: Hashable, Sendable {
 extension ColumnSchema {
     static let integerBytes = ["tinyint": 1, "smallint": 2, "mediumint": 3, "int": 4, "bigint": 8]
 
-    var fullType: String { isUnsigned ? "\(typeText) unsigned" : typeText }
+    package var fullType: String { isUnsigned ? "\(typeText) unsigned" : typeText }
 
     /// Whether the column has a list of allowed values.
     private var hasLabels: Bool { type == "enum" || type == "set" }
@@ -126,7 +126,7 @@ extension ColumnSchema {
     }
 
     /// Bytes of a value of an ENUM or SET.
-    var labelBytes: Int {
+    package var labelBytes: Int {
         if type == "enum" { return labels.count < 256 ? 1 : 2 }
         return labels.count > 32 ? 8 : (labels.count + 7) / 8
     }

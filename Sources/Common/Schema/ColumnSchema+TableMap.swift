@@ -1,16 +1,16 @@
 extension ColumnSchema {
-    static let integerTypes: [ColumnType: String] = [
+    package static let integerTypes: [ColumnType: String] = [
         .tiny: "tinyint", .short: "smallint", .int24: "mediumint", .long: "int", .longLong: "bigint",
     ]
     /// By `geometry_type`, from 0 on.
-    static let geometryNames = [
+    package static let geometryNames = [
         "geometry", "point", "linestring", "polygon", "multipoint", "multilinestring", "multipolygon", "geometrycollection",
     ]
 
     /// The column as a TABLE_MAP describes it.
     ///
     /// - Returns: the column, and what the description would need but the event does not contain, as a phrase; nil if nothing is missing.
-    static func described(by column: TableMapEvent.Column) -> (schema: ColumnSchema, missing: String?) {
+    package static func described(by column: TableMapEvent.Column) -> (schema: ColumnSchema, missing: String?) {
         var schema = ColumnSchema(name: column.name ?? "", type: "")
         var missing: String?
         let metadata = column.metadata
@@ -92,7 +92,7 @@ extension TableMapEvent.Column {
     ///
     /// CONVERT TO CHARACTER SET does not change their bytes. The byte of `é` in latin1, for example, is not valid in utf8mb4. MySQL shows such a
     /// value up to its first invalid byte.
-    var labelTexts: [String] { decodedLabels.map { String($0.unicodeScalars.prefix { $0 != "\u{fffd}" }) } }
+    package var labelTexts: [String] { decodedLabels.map { String($0.unicodeScalars.prefix { $0 != "\u{fffd}" }) } }
 
     /// The values of an ENUM or SET in UTF-8, with U+FFFD for bytes that are not text.
     var decodedLabels: [String] {

@@ -1,5 +1,5 @@
 /// Collects the stages of the columns of a table, while statements are applied to it.
-struct ColumnStages: Hashable, Sendable {
+package struct ColumnStages: Hashable, Sendable {
     /// A column of the event, or one that was added.
     struct Identity: Hashable, Sendable {
         var origin: Int?

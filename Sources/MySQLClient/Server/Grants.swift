@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The privileges of the current user, with those of its active roles. They come from `SHOW GRANTS`, because the tables of information_schema leave
 /// out roles and partial revokes.

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The questions that read a server's state, for every release. They change nothing but the settings of their own session.
 extension ObservedServer {

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// The state of a MySQL server, as the server reports it. ``Requirement/all`` judges it.
 ///

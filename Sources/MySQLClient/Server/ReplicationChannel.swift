@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// A server's replication from one source: a row of `SHOW REPLICA STATUS`, with the column names of any release.
 package struct ReplicationChannel: Hashable, Sendable {

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// The table of what Kingbus needs from a MySQL server. docs/servers.md prints it.
 extension Requirement {

@@ -1,4 +1,5 @@
-import Common
+import LogFormat
+import MySQLWire
 
 /// The scheduled events (`CREATE EVENT`) of a server, without those that a person has disabled there.
 package struct ServerEvents: Hashable, Sendable {

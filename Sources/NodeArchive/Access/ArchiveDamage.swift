@@ -1,5 +1,5 @@
 import Archive
-import Common
+import LogFormat
 import Synchronization
 
 /// The archived segments that this node could not use. Each is remembered until it was read without an error, or is purged. Any thread may use it.

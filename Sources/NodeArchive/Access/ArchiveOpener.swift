@@ -1,5 +1,5 @@
 import Archive
-import Common
+import LogFormat
 import NodeBase
 import ObjectStore
 import Synchronization

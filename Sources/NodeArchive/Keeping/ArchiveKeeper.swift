@@ -1,6 +1,6 @@
 import Archive
-import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NodeConsensus
 

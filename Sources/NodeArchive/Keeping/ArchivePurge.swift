@@ -1,6 +1,7 @@
 import Archive
 import Common
-import Log
+import LogFormat
+import LogStore
 import NodeConsensus
 
 /// What the archive's retention needs to know about the cluster.

@@ -1,5 +1,6 @@
 import Archive
 import Common
+import LogFormat
 import NodeBase
 import ObjectStore
 

@@ -1,6 +1,6 @@
 import Archive
-import Common
-import Log
+import LogFormat
+import LogStore
 import NodeConsensus
 
 /// Checks that no other cluster writes this cluster's archive. The cluster id cannot show that: a copy of a node has it, too.

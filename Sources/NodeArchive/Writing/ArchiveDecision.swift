@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 
 /// Computes the leader's next step in writing the archive. It has no clock and does no IO; ``ArchiveWriter`` carries the step out.
 ///

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// The fields in which two versions of something differ, as text without secrets.
 ///

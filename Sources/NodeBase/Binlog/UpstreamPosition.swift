@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// A place in the upstream's binlog files: a file's name and a 64-bit offset in it.
 ///

@@ -4,7 +4,7 @@ import Logging
 import Synchronization
 
 /// How log lines are written: `--log-format`.
-package enum LogFormat: String, CaseIterable, Sendable {
+package enum LogLineFormat: String, CaseIterable, Sendable {
     /// For people: time, level, message and details.
     ///
     ///     2026-01-31T10:20:30.123Z warning the upstream db1:3306 refuses the login of 'repl' code=access_denied hint="Set the right password …"
@@ -37,9 +37,9 @@ package struct LineLogHandler: LogHandler {
     }
 
     /// Changes the format of all loggers.
-    package static func setFormat(_ format: LogFormat) { writesJSON.store(format == .json, ordering: .relaxed) }
+    package static func setFormat(_ format: LogLineFormat) { writesJSON.store(format == .json, ordering: .relaxed) }
 
-    private static var format: LogFormat { writesJSON.load(ordering: .relaxed) ? .json : .text }
+    private static var format: LogLineFormat { writesJSON.load(ordering: .relaxed) ? .json : .text }
 
     package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
@@ -64,7 +64,7 @@ package struct LineLogHandler: LogHandler {
         var metadata: [String: String]
     }
 
-    static func line(_ level: Logger.Level, _ message: String, _ details: [String: String], as format: LogFormat) -> String {
+    static func line(_ level: Logger.Level, _ message: String, _ details: [String: String], as format: LogLineFormat) -> String {
         if format == .json {
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 
 /// A user of the MySQL port, and the passwords that it can log in with.
 package struct Account: Sendable {

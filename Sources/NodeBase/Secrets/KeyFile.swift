@@ -1,6 +1,6 @@
 import Common
 import Glibc
-import ToolArguments
+import Terminal
 
 /// The file of `--secret-file`: one secret a line, as 64 hexadecimal digits.
 ///

@@ -1,5 +1,5 @@
 import CLibcrypto
-import Common
+import LogFormat
 import Synchronization
 
 /// Encrypts and decrypts the passwords in the log with the secrets of the secret file.

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import MySQLClient
 
 /// Scheduled events (`CREATE EVENT`). Replication disables them at replicas, also those that were disabled anyway. So the log remembers which ones

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import MySQLClient
 
 /// What maintenance takes away from the decision.

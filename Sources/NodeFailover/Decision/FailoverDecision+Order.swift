@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import MySQLClient
 
 /// The order of the candidates, and its reasons for people.

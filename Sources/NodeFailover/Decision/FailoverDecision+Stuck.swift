@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// A primary that answers, but cannot commit.
 ///

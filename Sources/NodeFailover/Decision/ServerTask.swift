@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// A change at one server, or a question that takes long. Each one can be repeated, also after only a part of it was done.
 enum ServerTask: Hashable, Sendable {

@@ -1,6 +1,8 @@
 import Common
 import FoundationEssentials
+import LogFormat
 import MySQLClient
+import MySQLWire
 
 /// One run of the program of `--failover-hook`: its argument and its input.
 struct HookCall: Hashable, Sendable {

@@ -1,5 +1,6 @@
 import Common
 import FoundationEssentials
+import LogFormat
 import Logging
 import MySQLClient
 import NodeBase

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import NIOCore
 
 /// Decides for which events a leader runs its hook, and when a change of the primary waits for it. It is a value without IO or a clock.

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 
 /// A session of the primary that has been writing for a second or more. `SET GLOBAL super_read_only = ON` waits for its statement or lock, and
 /// its transaction cannot commit after that.

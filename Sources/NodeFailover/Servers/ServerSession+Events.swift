@@ -1,5 +1,7 @@
 import Common
+import LogFormat
 import MySQLClient
+import MySQLWire
 
 extension ServerSession {
     /// How long one task enables events. The next one continues.

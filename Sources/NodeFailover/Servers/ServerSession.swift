@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 import NodeBase
 
 /// A connection to a server for one ``ServerTask``. Every statement has a deadline.

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 import NodeBase
 
 /// The transactions that only one server has, and what its binary log shows about them. It has no values of rows or statements, so it can be shown

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// Lets Kingbus write to a former primary, and nobody else.
 ///

@@ -1,6 +1,7 @@
 import Common
 import Foundation
 import MySQLClient
+import MySQLWire
 
 /// Transactions that only a former primary has, saved as binlog files on this node.
 struct SurplusCopy {

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 import NodeBase
 
 /// Finds out from a server's binary log whether a client can miss the transactions that only this server has.

@@ -2,6 +2,7 @@ import Common
 import FoundationEssentials
 import Logging
 import MySQLClient
+import MySQLWire
 import NodeBase
 import NodeUpstream
 

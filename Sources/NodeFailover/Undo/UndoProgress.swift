@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The sets of transactions whose undoing was begun at a server. They are stored there, beside the progress of `flashback`.
 ///

@@ -1,5 +1,5 @@
-import Common
 import Logging
+import MySQLWire
 
 /// The client of a connection to the MySQL port, as the log and the list of refused readers name it.
 struct ConnectedClient: Sendable {

@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import NIOCore
 import NodeConsensus
 import Synchronization

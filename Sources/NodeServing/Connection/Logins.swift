@@ -1,4 +1,4 @@
-import Common
+import MySQLWire
 import NIOCore
 import NodeBase
 import Synchronization

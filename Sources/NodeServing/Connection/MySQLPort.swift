@@ -1,8 +1,8 @@
 import Common
 import Glibc
-import MySQLClient
 import NIOCore
 import NIOPosix
+import Network
 import NodeBase
 import ServiceLifecycle
 import Synchronization

@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import NIOCore
 
 /// The segment that a dump reads, and those whose events may still be on their way to the reader.

@@ -1,5 +1,6 @@
 import Common
 import Logging
+import MySQLWire
 import NIOCore
 import NodeBase
 import NodeConsensus

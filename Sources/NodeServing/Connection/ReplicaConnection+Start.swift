@@ -1,6 +1,6 @@
 import Archive
 import Common
-import Log
+import LogStore
 import Logging
 import NIOCore
 import NodeArchive

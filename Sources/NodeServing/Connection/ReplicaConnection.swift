@@ -1,9 +1,11 @@
 import Common
 import Logging
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOSSL
 import NIOTLS
+import Network
 import NodeBase
 
 /// One connection to the MySQL port: login, commands, and dumps (``ReplicaDump``).

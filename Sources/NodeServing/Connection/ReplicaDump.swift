@@ -1,7 +1,9 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOSSL
 import NodeBase

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 
 /// A connection to the upstream for questions about definitions. One thread uses it, and waits for the answers.
 struct DefinitionSession {

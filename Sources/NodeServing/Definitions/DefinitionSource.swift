@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 import NodeBase
 
 /// The server that is asked for the definitions of tables: the one that wrote the log's last events. Every node finds it in the cluster's

@@ -1,6 +1,7 @@
 import Common
 import Logging
 import MySQLClient
+import MySQLWire
 import NIOCore
 
 /// Passes questions about the definitions of tables to the upstream. Nothing is cached: a tool asks again after DDL, and needs the new answer.

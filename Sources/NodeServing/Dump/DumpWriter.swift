@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogStore
+import MySQLWire
 import NIOCore
 import NodeBase
 

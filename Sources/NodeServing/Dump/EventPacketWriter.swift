@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import NIOCore
 
 /// Writes events as the packets of a dump, and numbers the packets.

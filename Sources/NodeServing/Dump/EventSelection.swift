@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import NodeBase
 
 /// The part of a dump that selects: which events at a ``LogCursor`` the reader gets. It leaves out aborted transactions, those that the

@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import NIOPosix
 import NodeConsensus
 import Synchronization

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import NodeBase
 
 /// What a replica or another reader asks for, in either of MySQL's two ways.

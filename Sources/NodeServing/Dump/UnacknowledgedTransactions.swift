@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import NodeBase
 
 /// The transactions that a semi-synchronous replica was asked to acknowledge and has not acknowledged yet.

@@ -1,4 +1,4 @@
-import Common
+import MySQLWire
 import NodeBase
 
 /// Lists binlog files in the order of the log.

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import NodeBase
 
 /// Why a dump cannot begin or continue, as an error for its reader.

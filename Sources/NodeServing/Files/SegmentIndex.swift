@@ -1,5 +1,7 @@
 import Common
-import Log
+import LogFormat
+import LogStore
+import MySQLWire
 
 /// Which parts of the upstream's binlog files a segment has, according to the headers of its entries.
 ///

@@ -1,6 +1,6 @@
 import Archive
-import Common
-import Log
+import LogFormat
+import LogStore
 import NodeConsensus
 
 /// Gives one dump its segments, one after the other: from the archive until the node's log has the next one, and then from there.

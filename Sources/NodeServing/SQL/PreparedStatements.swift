@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The prepared statements of one connection.
 struct PreparedStatements {

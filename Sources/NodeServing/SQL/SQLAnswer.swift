@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// What the connection sends, or does, in answer to a statement.
 enum SQLAnswer: Hashable, Sendable {

@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 
 /// The node's part of a question about definitions.
 extension SQLEvaluator {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 extension SQLEvaluator {
     mutating func value(of expression: SQLExpression) throws(SQLError) -> SQLValue {

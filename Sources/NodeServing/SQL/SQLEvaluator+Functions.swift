@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// A function that expressions may call, with the number of arguments that it takes.
 struct SQLFunction: Sendable {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 extension SQLEvaluator {
     func unary(_ operation: SQLUnaryOperator, _ operand: SQLValue) throws(SQLError) -> SQLValue {

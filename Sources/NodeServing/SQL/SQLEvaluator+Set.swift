@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 extension SQLEvaluator {
     mutating func assign(_ assignment: SQLAssignment) throws(SQLError) {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 extension SQLEvaluator {
     mutating func resultSet(of show: SQLShow) throws(SQLError) -> SQLResultSet {

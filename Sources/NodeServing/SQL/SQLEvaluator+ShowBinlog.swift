@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 // Column names and their order: mysql-server sql/rpl_source.cc and sql/rpl_replica.cc.
 extension SQLEvaluator {

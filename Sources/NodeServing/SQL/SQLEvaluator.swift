@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// Answers statements from ``SQLFacts`` and ``SessionVariables``. It has no clock, no socket, and no other state.
 ///

@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 
 /// What SQL clients can learn about this server. The connection collects these values before a statement is evaluated.
 ///

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 extension SQLFunction {
     static let texts: [String: SQLFunction] = {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 extension SQLFunction {
     /// All of them use UTC, which is the server's time zone.

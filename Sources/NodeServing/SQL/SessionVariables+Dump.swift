@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// What a client has announced in user variables before its dump command. Newer servers set each under two names, and the newer one counts.
 extension SessionVariables {

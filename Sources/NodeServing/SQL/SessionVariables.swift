@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// What a connection has set: `@user` variables, its own values of system variables, and its default schema.
 struct SessionVariables: Hashable, Sendable {

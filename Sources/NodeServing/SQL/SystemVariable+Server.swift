@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 extension SystemVariable {
     /// Variables of the server.

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 extension SystemVariable {
     /// Variables that drivers read and set when they connect. A session can set them, but only the settings of dumps have an effect.

@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 
 /// One `@@variable`: where it exists, its value, and whether a session may set it.
 struct SystemVariable: Sendable {

@@ -1,6 +1,7 @@
 import Archive
 import Common
-import Log
+import LogFormat
+import LogStore
 import NodeConsensus
 
 /// A place in the log between two transactions.

@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import NodeBase
 
 /// A complete transaction that a search has found.

@@ -1,42 +1,42 @@
 /// The work that the caller must do after one or more inputs. The parts are independent: the caller may send `messages` before `write` is durable.
-public struct Output: Hashable, Sendable {
+package struct Output: Hashable, Sendable {
     /// The caller makes this durable, and then calls `Raft.persisted(through:)`.
-    public var write: Write?
+    package var write: Write?
     /// Messages to send now. A message that must wait for a disk write appears here only after that write is durable.
-    public var messages: [Message] = []
+    package var messages: [Message] = []
     /// Entries up to here are committed by the cluster and durable on this member; nil if that did not change.
-    public var committedIndex: LogIndex?
+    package var committedIndex: LogIndex?
     /// The results of reads.
-    public var reads: [ReadState] = []
+    package var reads: [ReadState] = []
     /// The leader, and this member's role and term; nil if none of them changed.
-    public var status: Status?
+    package var status: Status?
     /// The configuration in use; nil if that did not change.
-    public var configuration: Configuration?
+    package var configuration: Configuration?
     /// The second step of a membership change. This leader must propose it now.
-    public var nextConfiguration: Configuration?
+    package var nextConfiguration: Configuration?
 
-    public var isEmpty: Bool {
+    package var isEmpty: Bool {
         write == nil && messages.isEmpty && committedIndex == nil && reads.isEmpty && status == nil && configuration == nil
             && nextConfiguration == nil
     }
 }
 
 /// The result of one `Raft.requestRead()`.
-public struct ReadState: Hashable, Sendable {
-    public var id: ReadID
+package struct ReadState: Hashable, Sendable {
+    package var id: ReadID
     /// A member that has applied the log up to this index sees everything that was committed when the read was requested. Nil if this member has lost
     /// leadership: ask again.
-    public var index: LogIndex?
+    package var index: LogIndex?
 }
 
 /// The leader, and this member's role and term.
-public struct Status: Hashable, Sendable {
-    public var role: Role
-    public var term: Term
-    public var leader: MemberID?
+package struct Status: Hashable, Sendable {
+    package var role: Role
+    package var term: Term
+    package var leader: MemberID?
 }
 
-public enum Role: Hashable, Sendable {
+package enum Role: Hashable, Sendable {
     case follower
     /// Asks the other voters whether it could win an election. This does not change their terms.
     case preCandidate
@@ -46,13 +46,13 @@ public enum Role: Hashable, Sendable {
 
 /// The term and the first index of proposed entries. Another leader may still replace them. A proposal has succeeded only when its index is committed
 /// and the entry there has this term.
-public struct Proposal: Hashable, Sendable {
-    public var term: Term
-    public var firstIndex: LogIndex
+package struct Proposal: Hashable, Sendable {
+    package var term: Term
+    package var firstIndex: LogIndex
 }
 
 /// Why an entry was not accepted.
-public enum ProposalError: Error, Hashable, Sendable {
+package enum ProposalError: Error, Hashable, Sendable {
     case notLeader(leader: MemberID?)
     /// A leadership transfer is in progress.
     case isTransferring

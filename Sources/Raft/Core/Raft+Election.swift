@@ -162,7 +162,7 @@ extension Raft {
     ///
     /// Proposals are refused until the transfer is done, or an election timeout has passed. A new `target` replaces the old one, but does not extend
     /// the timeout.
-    public mutating func transferLeadership(to target: MemberID? = nil) throws(ProposalError) {
+    package mutating func transferLeadership(to target: MemberID? = nil) throws(ProposalError) {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard let target = target ?? transferee ?? furthestVoter, target != id, configuration.voters.contains(target) else {
             throw .notAVoter

@@ -5,7 +5,7 @@ extension Raft {
     ///
     /// - Parameter byteCounts: the encoded size of each entry; not empty.
     /// - Returns: the term and the first index of the entries. The caller encodes the entries with them.
-    public mutating func propose(byteCounts: [Int]) throws(ProposalError) -> Proposal {
+    package mutating func propose(byteCounts: [Int]) throws(ProposalError) -> Proposal {
         precondition(!byteCounts.isEmpty)
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard transferee == nil else { throw .isTransferring }
@@ -17,7 +17,7 @@ extension Raft {
     /// Adds an entry that changes the membership. The new configuration applies immediately.
     ///
     /// - Parameter byteCount: the encoded size of the entry.
-    public mutating func propose(configuration next: Configuration, byteCount: Int) throws(ProposalError) -> Proposal {
+    package mutating func propose(configuration next: Configuration, byteCount: Int) throws(ProposalError) -> Proposal {
         guard role == .leader else { throw .notLeader(leader: leader) }
         let current = configurations.current
         // The previous change and an entry of this term must be committed. Otherwise another leader's log could have a third configuration, and a
@@ -72,7 +72,7 @@ extension Raft {
 
     /// Whether a member could become a voter without delaying commits. It must be alive, and must either have all committed entries or receive new
     /// entries within an election timeout.
-    public func hasCaughtUp(_ member: MemberID) -> Bool {
+    package func hasCaughtUp(_ member: MemberID) -> Bool {
         guard role == .leader, let peer = peers.first(where: { $0.id == member }), peer.isRecentlyActive else { return false }
         return peer.matchIndex >= commitIndex || peer.rounds.isQuick(within: options.electionTimeoutTicks)
     }

@@ -4,7 +4,7 @@ extension Raft {
     ///
     /// Every member can request one: a follower asks its leader. The result is nil if the follower does not know a leader. A request or an answer can
     /// also be lost on the way. In both cases, the caller asks again after a while.
-    public mutating func requestRead() -> ReadID? {
+    package mutating func requestRead() -> ReadID? {
         let read = reads.makeID()
         if role == .leader {
             reads.add(read, from: id)

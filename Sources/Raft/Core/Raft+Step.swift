@@ -2,7 +2,7 @@ extension Raft {
     /// Handles one message from another member.
     ///
     /// - Throws: `MessageError` if no correct member sends such a message. The message has then changed nothing.
-    public mutating func step(_ message: Message) throws(MessageError) {
+    package mutating func step(_ message: Message) throws(MessageError) {
         guard message.to == id, message.from != id else { throw .notForThisMember(message.to) }
         try message.checkForm()
         if message.term < term {
@@ -111,7 +111,7 @@ extension Raft {
     // MARK: Time and connections
 
     /// One tick of the caller's clock.
-    public mutating func tick() {
+    package mutating func tick() {
         electionElapsed += 1
         writes.tick()
         if role == .leader {
@@ -127,7 +127,7 @@ extension Raft {
     /// Call this when a part of a message has arrived from `member`.
     ///
     /// A large event can take longer to arrive than an election timeout. Its sender is alive, and must not count as silent.
-    public mutating func receivedBytes(from member: MemberID) {
+    package mutating func receivedBytes(from member: MemberID) {
         if role == .leader {
             if let peer = peers.firstIndex(where: { $0.id == member }) { peers[peer].isRecentlyActive = true }
         } else if member == leader {
@@ -139,7 +139,7 @@ extension Raft {
     ///
     /// If the connection to the leader closes, its process has probably ended. The followers then start an election within a few ticks, and do not
     /// wait for the whole timeout.
-    public mutating func connectionClosed(with member: MemberID) {
+    package mutating func connectionClosed(with member: MemberID) {
         if role == .leader {
             if let peer = peers.firstIndex(where: { $0.id == member }), peers[peer].state == .replicate { peers[peer].becomeProbe() }
         } else if member == leader {

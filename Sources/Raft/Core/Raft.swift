@@ -13,22 +13,22 @@
 ///
 /// After a purge, the first entry of the log contains the state after all purged entries, and serves as a snapshot. A member that lacks purged
 /// entries replaces its log with one that begins with this entry.
-public struct Raft: Sendable {
-    public let id: MemberID
-    public let options: Options
-    public internal(set) var hardState: HardState
-    public internal(set) var role = Role.follower
+package struct Raft: Sendable {
+    package let id: MemberID
+    package let options: Options
+    package internal(set) var hardState: HardState
+    package internal(set) var role = Role.follower
     /// The leader of this term; nil until this member has heard it.
-    public internal(set) var leader: MemberID?
+    package internal(set) var leader: MemberID?
     /// The cluster has committed the log up to here.
-    public internal(set) var commitIndex: LogIndex
-    public internal(set) var log: TermRuns
+    package internal(set) var commitIndex: LogIndex
+    package internal(set) var log: TermRuns
     /// All other members while this one is the leader. Ascending by id, so that equal inputs give equal outputs: the order of a dictionary differs
     /// from run to run.
-    public internal(set) var peers: [Progress] = []
+    package internal(set) var peers: [Progress] = []
     /// Whether this member may vote and lead. It must be false if the member has lost entries that it once acknowledged: with its vote, members
     /// without those entries could form a majority. The member still receives the log. After a repair, the caller may set this to true again.
-    public var mayVote: Bool
+    package var mayVote: Bool
     /// The members to which this one, as the leader, offers entries: see ``Message/Body/offer(index:)``. They learn of a commit one round trip
     /// sooner.
     package var earlyCommitters: [MemberID] = []
@@ -61,16 +61,16 @@ public struct Raft: Sendable {
     private var proposedConfigurationIndex: LogIndex?
 
     /// The state of a member when it starts.
-    public struct Recovered: Hashable, Sendable {
-        public var hardState: HardState
+    package struct Recovered: Hashable, Sendable {
+        package var hardState: HardState
         /// All entries in it are durable.
-        public var log: TermRuns
+        package var log: TermRuns
         /// The highest index known to be committed; the log's `previous.index` if nothing more is known.
-        public var commitIndex: LogIndex
+        package var commitIndex: LogIndex
         /// The last configuration at or below `commitIndex`, and all above it. Ascending. Empty for a member that does not know its cluster yet.
-        public var configurations: [ConfigurationEntry]
+        package var configurations: [ConfigurationEntry]
 
-        public init(
+        package init(
             hardState: HardState = HardState(), log: TermRuns = TermRuns(), commitIndex: LogIndex = 0,
             configurations: [ConfigurationEntry] = []
         ) {
@@ -85,7 +85,7 @@ public struct Raft: Sendable {
     ///   - seed: a different number on every member and at every start. Otherwise members choose the same timeouts, and their elections split the
     ///     votes.
     ///   - mayVote: false for a member that lost a part of its log.
-    public init(id: MemberID, recovered: Recovered, seed: UInt64, options: Options = Options(), mayVote: Bool = true) {
+    package init(id: MemberID, recovered: Recovered, seed: UInt64, options: Options = Options(), mayVote: Bool = true) {
         precondition(options.heartbeatTicks > 0 && options.heartbeatTicks < options.electionTimeoutTicks)
         precondition(recovered.commitIndex >= recovered.log.previous.index && recovered.commitIndex <= recovered.log.lastIndex)
         self.id = id
@@ -108,14 +108,14 @@ public struct Raft: Sendable {
         resetElectionTimer()
     }
 
-    public var term: Term { hardState.term }
+    package var term: Term { hardState.term }
     /// This member's log is durable up to this index.
-    public var durableIndex: LogIndex { writes.durableIndex }
+    package var durableIndex: LogIndex { writes.durableIndex }
     /// The configuration in use: the latest in the log.
-    public var configuration: Configuration { configurations.current.configuration }
+    package var configuration: Configuration { configurations.current.configuration }
     /// Whether a leadership transfer is in progress. Proposals are refused until it ends.
-    public var isTransferring: Bool { transferee != nil }
-    public var status: Status { Status(role: role, term: term, leader: leader) }
+    package var isTransferring: Bool { transferee != nil }
+    package var status: Status { Status(role: role, term: term, leader: leader) }
 
     /// Whether an entry of this leader's own term is committed. The leader then knows all entries that earlier leaders committed.
     var hasCommittedInTerm: Bool { log.term(at: commitIndex) == term }
@@ -124,7 +124,7 @@ public struct Raft: Sendable {
 
     /// Returns all work that has become necessary since the last call. Call it after each batch of inputs. Larger batches need fewer messages and
     /// writes.
-    public mutating func takeOutput() -> Output {
+    package mutating func takeOutput() -> Output {
         if role == .leader {
             startReadRound()
             replicate()
@@ -164,7 +164,7 @@ public struct Raft: Sendable {
     // MARK: Completions
 
     /// Call this when all writes up to and including `id` are durable.
-    public mutating func persisted(through id: UInt64) {
+    package mutating func persisted(through id: UInt64) {
         let released = writes.complete(through: id)
         deliver(released)
         if role == .leader { advanceCommit() } else { commitOffered() }
@@ -192,7 +192,7 @@ public struct Raft: Sendable {
     }
 
     /// Call this when entries up to and including `index` were purged.
-    public mutating func purged(through index: LogIndex) {
+    package mutating func purged(through index: LogIndex) {
         precondition(index <= min(commitIndex, durableIndex), "only what is committed and durable is purged")
         log.trim(through: index)
     }

@@ -8,16 +8,16 @@
 /// one voter, or the later one is joint and needs a majority of both. A leader adds a configuration only after the one before it and an entry of its
 /// own term are committed, so no member uses a third one. (The other known rule is to wait until the entry is applied. A member with an unapplied
 /// change must then not start an election.)
-public struct Configuration: Hashable, Sendable {
-    public var voters: Majority
+package struct Configuration: Hashable, Sendable {
+    package var voters: Majority
     /// The voters before the membership change that is in progress; empty if there is none.
-    public var outgoing: Majority
+    package var outgoing: Majority
     /// Members that receive the log, but do not count in any quorum. Ascending.
-    public var learners: [MemberID]
+    package var learners: [MemberID]
     /// Voters of `outgoing` that become learners at the end of the change. Ascending.
-    public var learnersNext: [MemberID]
+    package var learnersNext: [MemberID]
 
-    public init(
+    package init(
         voters: some Sequence<MemberID> = [], outgoing: some Sequence<MemberID> = [], learners: some Sequence<MemberID> = [],
         learnersNext: some Sequence<MemberID> = []
     ) {
@@ -27,27 +27,27 @@ public struct Configuration: Hashable, Sendable {
         self.learnersNext = Majority(learnersNext).members
     }
 
-    public var isJoint: Bool { !outgoing.isEmpty }
+    package var isJoint: Bool { !outgoing.isEmpty }
 
-    public func isVoter(_ member: MemberID) -> Bool { voters.contains(member) || outgoing.contains(member) }
+    package func isVoter(_ member: MemberID) -> Bool { voters.contains(member) || outgoing.contains(member) }
 
     /// All members that receive the log. Ascending.
-    public var members: [MemberID] { Majority(voters.members + outgoing.members + learners).members }
+    package var members: [MemberID] { Majority(voters.members + outgoing.members + learners).members }
 
     /// Whether there are voters, and no member is both a voter and a learner.
-    public var isValid: Bool {
+    package var isValid: Bool {
         !voters.isEmpty && !learners.contains(where: isVoter)
             && learnersNext.allSatisfy { outgoing.contains($0) && !voters.contains($0) }
     }
 
     /// The highest index that a majority of the voters has reached. During a joint configuration, a majority of the old voters must have reached it
     /// too.
-    public func committedIndex(_ reached: (MemberID) -> LogIndex?) -> LogIndex {
+    package func committedIndex(_ reached: (MemberID) -> LogIndex?) -> LogIndex {
         min(voters.committedIndex(reached), outgoing.committedIndex(reached))
     }
 
     /// During a joint configuration, a candidate needs a majority of the old voters and one of the new voters.
-    public func voteResult(_ ballot: (MemberID) -> Bool?) -> VoteResult {
+    package func voteResult(_ ballot: (MemberID) -> Bool?) -> VoteResult {
         switch (voters.voteResult(ballot), outgoing.voteResult(ballot)) {
         case (.won, .won): .won
         case (.lost, _), (_, .lost): .lost
@@ -56,7 +56,7 @@ public struct Configuration: Hashable, Sendable {
     }
 
     /// Whether a leader may append `next` as the configuration after this one.
-    public func mayBeFollowed(by next: Configuration) -> Bool {
+    package func mayBeFollowed(by next: Configuration) -> Bool {
         guard next.isValid else { return false }
         if isJoint { return next == leavingJoint() }
         if next.isJoint { return next.outgoing == voters }
@@ -64,7 +64,7 @@ public struct Configuration: Hashable, Sendable {
     }
 
     /// The configuration at the end of the change that is in progress.
-    public func leavingJoint() -> Configuration {
+    package func leavingJoint() -> Configuration {
         Configuration(voters: voters.members, learners: learners + learnersNext)
     }
 }

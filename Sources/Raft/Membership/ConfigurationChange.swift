@@ -1,12 +1,12 @@
 /// One change of the membership that a user or the leader wants.
-public enum ConfigurationChange: Hashable, Sendable {
+package enum ConfigurationChange: Hashable, Sendable {
     case addVoter(MemberID)
     case addLearner(MemberID)
     case remove(MemberID)
 }
 
 /// Why a change cannot be made.
-public enum ConfigurationChangeError: Error, Hashable, Sendable {
+package enum ConfigurationChangeError: Error, Hashable, Sendable {
     /// Another change is in progress.
     case isJoint
     /// No change is in progress.
@@ -20,7 +20,7 @@ public enum ConfigurationChangeError: Error, Hashable, Sendable {
 
 extension Configuration {
     /// Changes at most one voter, and any number of learners, in one step.
-    public func changing(_ changes: [ConfigurationChange]) throws(ConfigurationChangeError) -> Configuration {
+    package func changing(_ changes: [ConfigurationChange]) throws(ConfigurationChangeError) -> Configuration {
         guard !isJoint else { throw .isJoint }
         var next = self
         for change in changes { next.apply(change) }
@@ -30,7 +30,7 @@ extension Configuration {
     }
 
     /// The first of two steps to any other set of voters; `leavingJoint()` is the second.
-    public func enteringJoint(_ changes: [ConfigurationChange]) throws(ConfigurationChangeError) -> Configuration {
+    package func enteringJoint(_ changes: [ConfigurationChange]) throws(ConfigurationChangeError) -> Configuration {
         guard !isJoint else { throw .isJoint }
         guard !voters.isEmpty else { throw .noVoters }
         var next = self

@@ -1,9 +1,9 @@
 /// A configuration and the index of its entry.
-public struct ConfigurationEntry: Hashable, Sendable {
-    public var index: LogIndex
-    public var configuration: Configuration
+package struct ConfigurationEntry: Hashable, Sendable {
+    package var index: LogIndex
+    package var configuration: Configuration
 
-    public init(index: LogIndex, configuration: Configuration) {
+    package init(index: LogIndex, configuration: Configuration) {
         self.index = index
         self.configuration = configuration
     }

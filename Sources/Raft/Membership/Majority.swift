@@ -1,5 +1,5 @@
 /// The result of an election by the votes so far.
-public enum VoteResult: Hashable, Sendable {
+package enum VoteResult: Hashable, Sendable {
     case pending, lost, won
 }
 
@@ -7,11 +7,11 @@ public enum VoteResult: Hashable, Sendable {
 ///
 /// The empty set agrees to everything. So it changes nothing as the second half of a joint configuration. It is never the only set of voters
 /// (`Configuration.isValid`).
-public struct Majority: Hashable, Sendable {
+package struct Majority: Hashable, Sendable {
     /// Ascending, without duplicates.
-    public let members: [MemberID]
+    package let members: [MemberID]
 
-    public init(_ members: some Sequence<MemberID>) {
+    package init(_ members: some Sequence<MemberID>) {
         var sorted = members.sorted()
         var kept = 0
         for member in sorted where kept == 0 || sorted[kept - 1] != member {
@@ -22,15 +22,15 @@ public struct Majority: Hashable, Sendable {
         self.members = sorted
     }
 
-    public var isEmpty: Bool { members.isEmpty }
-    public var quorum: Int { members.count / 2 + 1 }
+    package var isEmpty: Bool { members.isEmpty }
+    package var quorum: Int { members.count / 2 + 1 }
 
-    public func contains(_ member: MemberID) -> Bool { members.contains(member) }
+    package func contains(_ member: MemberID) -> Bool { members.contains(member) }
 
     /// The highest index that a majority has reached; the maximum of `LogIndex` for the empty set.
     ///
     /// - Parameter reached: the index that a member has reached; nil if it is not known.
-    public func committedIndex(_ reached: (MemberID) -> LogIndex?) -> LogIndex {
+    package func committedIndex(_ reached: (MemberID) -> LogIndex?) -> LogIndex {
         guard !isEmpty else { return .max }
         // This runs for every acknowledgement, so it allocates no memory. Its quadratic time does not matter, because there are few members.
         var best: LogIndex = 0
@@ -44,7 +44,7 @@ public struct Majority: Hashable, Sendable {
     }
 
     /// - Parameter ballot: how a member voted; nil if it has not answered.
-    public func voteResult(_ ballot: (MemberID) -> Bool?) -> VoteResult {
+    package func voteResult(_ ballot: (MemberID) -> Bool?) -> VoteResult {
         guard !isEmpty else { return .won }
         var granted = 0
         var unanswered = 0

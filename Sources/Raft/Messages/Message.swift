@@ -1,19 +1,19 @@
 /// A message from one member to another. The payloads of entries are sent along with it, but the core does not see them.
-public struct Message: Hashable, Sendable {
-    public var from: MemberID
-    public var to: MemberID
+package struct Message: Hashable, Sendable {
+    package var from: MemberID
+    package var to: MemberID
     /// The sender's term. In a pre-vote request, and in an answer that grants it, this is the term that the candidate would begin.
-    public var term: Term
-    public var body: Body
+    package var term: Term
+    package var body: Body
 
-    public init(from: MemberID, to: MemberID, term: Term, body: Body) {
+    package init(from: MemberID, to: MemberID, term: Term, body: Body) {
         self.from = from
         self.to = to
         self.term = term
         self.body = body
     }
 
-    public enum Body: Hashable, Sendable {
+    package enum Body: Hashable, Sendable {
         case voteRequest(VoteRequest)
         case voteResponse(isPreVote: Bool, isGranted: Bool)
         case append(Append)
@@ -37,35 +37,35 @@ public struct Message: Hashable, Sendable {
     }
 }
 
-public struct VoteRequest: Hashable, Sendable {
+package struct VoteRequest: Hashable, Sendable {
     /// Where the candidate's log ends.
-    public var last: LogPosition
+    package var last: LogPosition
     /// Whether this is a pre-vote. It only asks whether the receiver would grant its vote, and changes nothing there.
-    public var isPreVote: Bool
+    package var isPreVote: Bool
     /// Whether the leader itself asked for this election. The receiver may then grant its vote even if it has heard the leader recently.
-    public var isTransfer: Bool
+    package var isTransfer: Bool
 
-    public init(last: LogPosition, isPreVote: Bool, isTransfer: Bool = false) {
+    package init(last: LogPosition, isPreVote: Bool, isTransfer: Bool = false) {
         self.last = last
         self.isPreVote = isPreVote
         self.isTransfer = isTransfer
     }
 }
 
-public struct Append: Hashable, Sendable {
+package struct Append: Hashable, Sendable {
     /// The entry before the first of `entries`. A message may be split at any entry. Each part then has its own `previous`.
-    public var previous: LogPosition
-    public var entries: [Entry]
-    public var commitIndex: LogIndex
+    package var previous: LogPosition
+    package var entries: [Entry]
+    package var commitIndex: LogIndex
     /// Whether the message is a snapshot, as InstallSnapshot is in the Raft paper. The leader has purged all entries up to `previous`, and the
     /// message has one entry, which contains the state after them. A receiver whose log does not have `previous` replaces its log with one that
     /// begins with this entry.
-    public var isSnapshot: Bool
+    package var isSnapshot: Bool
     /// The configurations in the payloads of `entries`, or the one in the state of a snapshot. Ascending. The caller decodes them when it receives a
     /// message. The core leaves this empty when it sends one.
-    public var configurations: [ConfigurationEntry]
+    package var configurations: [ConfigurationEntry]
 
-    public init(
+    package init(
         previous: LogPosition, entries: [Entry], commitIndex: LogIndex, isSnapshot: Bool = false,
         configurations: [ConfigurationEntry] = []
     ) {
@@ -77,23 +77,23 @@ public struct Append: Hashable, Sendable {
     }
 }
 
-public struct AppendRejection: Hashable, Sendable {
+package struct AppendRejection: Hashable, Sendable {
     /// The `previous.index` of the rejected message. The sender's log does not have this entry with the same term.
-    public var index: LogIndex
+    package var index: LogIndex
     /// The last entry of the sender that may also be in the leader's log.
-    public var hint: LogPosition
+    package var hint: LogPosition
 
-    public init(index: LogIndex, hint: LogPosition) {
+    package init(index: LogIndex, hint: LogPosition) {
         self.index = index
         self.hint = hint
     }
 }
 
 /// Identifies a read request and its answer. An id is not used again after a restart: otherwise an old answer could be taken for a new one.
-public struct ReadID: RawRepresentable, Hashable, Sendable {
-    public var rawValue: UInt64
+package struct ReadID: RawRepresentable, Hashable, Sendable {
+    package var rawValue: UInt64
 
-    public init(rawValue: UInt64) {
+    package init(rawValue: UInt64) {
         self.rawValue = rawValue
     }
 }

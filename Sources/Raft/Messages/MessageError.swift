@@ -1,5 +1,5 @@
 /// Why a message was refused. No correct member sends such a message, and it has changed nothing.
-public enum MessageError: Error, Hashable, Sendable {
+package enum MessageError: Error, Hashable, Sendable {
     /// The message is for another member, or for another incarnation of this one.
     case notForThisMember(MemberID)
     /// A field is out of its range or contradicts another.

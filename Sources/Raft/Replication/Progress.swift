@@ -1,20 +1,20 @@
 /// What a leader knows about one peer's log, and how it sends entries to that peer.
-public struct Progress: Hashable, Sendable {
-    public enum State: Hashable, Sendable {
+package struct Progress: Hashable, Sendable {
+    package enum State: Hashable, Sendable {
         /// The leader does not know up to which entry the logs are equal. It sends one message at a time.
         case probe
         /// The logs are equal up to `matchIndex`. The leader sends messages without waiting for the answers.
         case replicate
     }
 
-    public let id: MemberID
-    public internal(set) var state = State.probe
+    package let id: MemberID
+    package internal(set) var state = State.probe
     /// The peer's log is durable and equal to the leader's up to here.
-    public internal(set) var matchIndex: LogIndex = 0
+    package internal(set) var matchIndex: LogIndex = 0
     /// The next entry to send; always above `matchIndex`.
-    public internal(set) var nextIndex: LogIndex
+    package internal(set) var nextIndex: LogIndex
     /// Whether the leader has heard the peer in the current election timeout.
-    public internal(set) var isRecentlyActive = false
+    package internal(set) var isRecentlyActive = false
     /// Whether the peer was among those whose acknowledgements completed the last quorum. If they stay as quick, the next commit needs no other.
     package internal(set) var answersFirst = true
 

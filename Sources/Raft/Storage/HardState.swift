@@ -1,11 +1,11 @@
 /// The state that a member must never lose: the highest term that it has seen, and its vote in that term.
 ///
 /// A vote must be durable before it is sent. Otherwise a member could vote again in the same term after a crash, and two leaders could be elected.
-public struct HardState: Hashable, Sendable {
-    public var term: Term
-    public var vote: MemberID?
+package struct HardState: Hashable, Sendable {
+    package var term: Term
+    package var vote: MemberID?
 
-    public init(term: Term = 0, vote: MemberID? = nil) {
+    package init(term: Term = 0, vote: MemberID? = nil) {
         self.term = term
         self.vote = vote
     }

@@ -7,29 +7,29 @@
 ///     log.term(at: 39)   // nil: purged
 ///
 /// An invalid table is a bug of Kingbus, and ends the process.
-public struct TermRuns: Hashable, Sendable {
+package struct TermRuns: Hashable, Sendable {
     /// Consecutive entries of one term, from `first` to the entry before the next run.
-    public struct Run: Hashable, Sendable {
-        public var first: LogIndex
-        public var term: Term
+    package struct Run: Hashable, Sendable {
+        package var first: LogIndex
+        package var term: Term
 
-        public init(first: LogIndex, term: Term) {
+        package init(first: LogIndex, term: Term) {
             self.first = first
             self.term = term
         }
     }
 
     /// The entry before the first one in the log.
-    public private(set) var previous: LogPosition
+    package private(set) var previous: LogPosition
     /// Ascending by index and by term.
-    public private(set) var runs: [Run]
-    public private(set) var lastIndex: LogIndex
+    package private(set) var runs: [Run]
+    package private(set) var lastIndex: LogIndex
 
     /// - Parameters:
     ///   - previous: the entry before the first one in the log; `.origin` if nothing was purged.
     ///   - runs: empty if and only if the log has no entry; otherwise the first begins at `previous.index + 1`.
     ///   - lastIndex: the index of the last entry in the log.
-    public init(previous: LogPosition = .origin, runs: [Run] = [], lastIndex: LogIndex? = nil) {
+    package init(previous: LogPosition = .origin, runs: [Run] = [], lastIndex: LogIndex? = nil) {
         let lastIndex = lastIndex ?? previous.index
         precondition(
             runs.isEmpty ? lastIndex == previous.index : runs[0].first == previous.index + 1 && lastIndex >= runs[runs.count - 1].first)
@@ -43,12 +43,12 @@ public struct TermRuns: Hashable, Sendable {
         self.lastIndex = lastIndex
     }
 
-    public var firstIndex: LogIndex { previous.index + 1 }
+    package var firstIndex: LogIndex { previous.index + 1 }
 
-    public var last: LogPosition { LogPosition(index: lastIndex, term: runs.last?.term ?? previous.term) }
+    package var last: LogPosition { LogPosition(index: lastIndex, term: runs.last?.term ?? previous.term) }
 
     /// The term of the entry at `index`; nil if it is purged or not yet there.
-    public func term(at index: LogIndex) -> Term? {
+    package func term(at index: LogIndex) -> Term? {
         guard index >= previous.index, index <= lastIndex else { return nil }
         guard index > previous.index else { return previous.term }
         return runs[runIndex(of: index)].term
@@ -67,7 +67,7 @@ public struct TermRuns: Hashable, Sendable {
     }
 
     /// Adds `count` entries of `term` at the end.
-    public mutating func append(term: Term, count: Int) {
+    package mutating func append(term: Term, count: Int) {
         guard count > 0 else { return }
         precondition(term >= last.term && term > 0, "terms never fall along a log")
         if runs.last?.term != term { runs.append(Run(first: lastIndex + 1, term: term)) }
@@ -75,7 +75,7 @@ public struct TermRuns: Hashable, Sendable {
     }
 
     /// Removes the entries from `index` on.
-    public mutating func truncate(from index: LogIndex) {
+    package mutating func truncate(from index: LogIndex) {
         precondition(index > previous.index, "a purged entry was committed and cannot be cut off")
         guard index <= lastIndex else { return }
         while let run = runs.last, run.first >= index { runs.removeLast() }
@@ -83,7 +83,7 @@ public struct TermRuns: Hashable, Sendable {
     }
 
     /// Removes the entries up to and including `index`, which were purged.
-    public mutating func trim(through index: LogIndex) {
+    package mutating func trim(through index: LogIndex) {
         guard index > previous.index else { return }
         guard let term = term(at: index) else { preconditionFailure("purge beyond the end of the log") }
         previous = LogPosition(index: index, term: term)

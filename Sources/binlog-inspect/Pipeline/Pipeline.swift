@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// Gives work units of the input (``WorkUnit``) to threads that print them, and writes their output in the order of the input.
 ///

@@ -1,5 +1,5 @@
 import Glibc
-import ToolArguments
+import Terminal
 
 /// The file, or stdout, for all output.
 final class ResultFile: @unchecked Sendable {  // Only the thread whose turn it is uses it.

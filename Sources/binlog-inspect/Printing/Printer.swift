@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// Prints work units of the input on one thread, into ``Printer/sink``.
 struct Printer: ~Copyable {

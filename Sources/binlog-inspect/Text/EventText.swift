@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import LogFormat
 
 /// Writes one line about an event: its offset, time, server, type, size and details.
 struct EventText {

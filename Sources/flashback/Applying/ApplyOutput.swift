@@ -1,7 +1,8 @@
 import BinlogInput
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Undoes changes on a server while they are read, each transaction in a transaction of its own.
 ///

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import MySQLWire
 
 /// Knows the days on which a server's ``WriterZone`` changes its offset. Rows of other days need no setting of their own, which saves a
 /// statement for each of them.

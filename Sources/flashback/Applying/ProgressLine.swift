@@ -1,6 +1,6 @@
 import Common
 import Glibc
-import ToolArguments
+import Terminal
 
 /// Shows the progress of work with a known end on the user's terminal, if stderr is a terminal.
 struct ProgressLine {

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 
 extension Target {
     /// The most bytes of the server's binlog that are copied only to find changes of tables in them.

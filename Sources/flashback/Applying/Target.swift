@@ -1,7 +1,8 @@
 import BinlogInput
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// The server on which changes are undone, or rows are compared.
 final class Target {

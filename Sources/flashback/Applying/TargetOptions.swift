@@ -1,5 +1,6 @@
 import ArgumentParser
 import Common
+import MySQLWire
 
 /// The options for a server on which changes are undone or compared.
 struct TargetOptions: ParsableArguments {

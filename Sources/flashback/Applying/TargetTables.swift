@@ -1,6 +1,6 @@
 import Common
-import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Checks whether changes can be undone in the target's tables.
 struct TargetTables {

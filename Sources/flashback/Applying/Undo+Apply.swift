@@ -1,5 +1,6 @@
 import Common
-import ToolArguments
+import MySQLWire
+import Terminal
 
 extension Undo {
     /// Undoes a plan on a server, or the rest of it if an earlier run was interrupted.

@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// The binlog file that is written. Threads append events to it in turn, and it fills in what depends on their positions.
 final class BinlogFile: @unchecked Sendable {  // Only the thread whose turn it is uses it.

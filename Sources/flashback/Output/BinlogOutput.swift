@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// Writes the reversed transactions as a binlog file for `mysqlbinlog` or `mariadb-binlog`.
 ///

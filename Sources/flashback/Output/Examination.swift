@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// Reads all changes and writes nothing, to find obstacles that only the rows show.
 struct Examination: SharedOutput, ~Copyable {

@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// Takes the changes to undo, from the last transaction to the first.
 protocol ReversedOutput: ~Copyable {

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// The place of an event, or of the compressed event that holds it.
 struct EventPlace {

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// Judges the events of transactions, and lists those that are to be undone.
 ///

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// The events of a transaction in one file.
 struct TransactionPart {

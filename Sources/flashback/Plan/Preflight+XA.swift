@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// XA transactions. Their changes are in the log before it is known whether they are committed.
 ///

@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// The first pass over the inputs: finds the transactions that are wanted, and lets a ``Planner`` judge them, before anything is written.
 ///

@@ -1,7 +1,7 @@
 import BinlogInput
-import Common
 import Glibc
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// A file of an input that can be read from any offset, and more than once: the file itself, or a copy of it.
 final class SeekableInput {

@@ -1,7 +1,8 @@
 import BinlogInput
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Proves that rows on a server are as their old images say.
 ///

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// The options of a ``BackwardWalk``.
 struct WalkOptions: Sendable {

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// The decompressed events of a transaction: in memory, or in a temporary file if they are too large.
 struct ExpandedPayload: ~Copyable {

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// Selects the rows of an event that match `--where`.
 struct RowSelection: ~Copyable {

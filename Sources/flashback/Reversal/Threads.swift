@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// Threads that work on the work units of a queue. Each has its own output.
 struct Threads {

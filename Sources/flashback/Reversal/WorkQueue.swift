@@ -1,6 +1,6 @@
 import Common
 import Synchronization
-import ToolArguments
+import Terminal
 
 /// Gives work units to several threads. Each thread passes on its output in turn, in the order in which the work units were added.
 ///

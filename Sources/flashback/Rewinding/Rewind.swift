@@ -2,7 +2,8 @@ import BinlogInput
 import Common
 import Glibc
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// `--rewind`: returns a MySQL server to its state before its last transactions, so that it can replicate from a server that never had them.
 ///

@@ -1,6 +1,5 @@
-import Common
-import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Prepared XA transactions on the server. None of this uses XA RECOVER, which needs a privilege of its own.
 ///

@@ -1,6 +1,7 @@
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Compares the current rows on a server with what the last change of each left, and reports the differences.
 ///

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// Creates fingerprints of rows and keys. They are equal only if the rows are.
 struct Fingerprints: ~Copyable {

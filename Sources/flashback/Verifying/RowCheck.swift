@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 /// One pass of `--verify` over the changed rows, from the last change to the first.
 protocol RowCheck: ~Copyable {

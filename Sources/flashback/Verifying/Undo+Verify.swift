@@ -1,5 +1,5 @@
 import Common
-import ToolArguments
+import Terminal
 
 extension Undo {
     /// Compares the rows on a server with what the planned changes left.

@@ -1,5 +1,6 @@
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// `--verify --undone`: compares the current rows on a server with what they were before the first change of each.
 ///

@@ -1,5 +1,6 @@
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// The state of a comparison of current rows with what changes left.
 ///

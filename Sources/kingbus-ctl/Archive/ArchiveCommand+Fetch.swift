@@ -2,9 +2,9 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
-import FilterArguments
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 extension ArchiveCommand {
     struct Fetch: ArchiveReadingCommand {

@@ -2,9 +2,8 @@ import Archive
 import ArgumentParser
 import BinlogInput
 import ClusterAPI
-import FilterArguments
 import ObjectStore
-import ToolArguments
+import Terminal
 
 extension ArchiveCommand {
     struct List: ArchiveReadingCommand {

@@ -2,7 +2,8 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 struct AttachCommand: CtlCommand {
     static let configuration = CommandConfiguration(

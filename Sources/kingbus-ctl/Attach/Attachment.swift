@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import MySQLClient
+import MySQLWire
 
 /// How a server is attached to the nodes of a cluster, if the cluster can serve it.
 struct Attachment {

@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// Options of commands that let a MySQL server log in at the nodes.
 struct ReplicaLoginOptions: ParsableArguments {

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import MySQLClient
+import MySQLWire
 
 /// A MySQL server that is to replicate from the cluster.
 struct ReplicaServer {

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Common
 import Glibc
-import ToolArguments
+import Terminal
 
 /// `~/.config/kingbus/ctl.yaml`, which saves typing the same options with every command.
 ///

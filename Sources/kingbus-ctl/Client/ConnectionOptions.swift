@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Glibc
+import Terminal
 import ToolArguments
 
 /// Options of every command: which cluster to ask, and how to print the answer.

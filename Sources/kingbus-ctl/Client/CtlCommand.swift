@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import ToolArguments
+import Terminal
 
 /// A command that sends requests to the cluster.
 protocol CtlCommand: AsyncParsableCommand {

@@ -3,7 +3,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Synchronization
-import ToolArguments
+import Terminal
 
 /// Completes names in shells by asking the cluster, with the options that are typed already.
 enum NameCompletion {

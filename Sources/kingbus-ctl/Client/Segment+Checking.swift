@@ -1,7 +1,7 @@
 import BinlogInput
-import Common
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 extension Segment {
     /// Reads and verifies all bytes of a segment in an archive.

@@ -2,7 +2,8 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Options of commands that log in to a MySQL server.
 struct ServerOptions: ParsableArguments {

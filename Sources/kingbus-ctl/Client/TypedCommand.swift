@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Glibc
+import Terminal
 import ToolArguments
 
 /// The command line as people type it, turned into what the parser reads.

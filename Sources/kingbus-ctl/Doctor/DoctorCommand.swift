@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
 
 struct DoctorCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Common
+import LogFormat
 
 struct HistoryCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
-import ToolArguments
+import Terminal
 
 struct PrimaryCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
+import BinlogInput
 import ClusterAPI
 import Common
-import FilterArguments
 
 struct LocateCommand: CtlCommand {
     static let configuration = CommandConfiguration(

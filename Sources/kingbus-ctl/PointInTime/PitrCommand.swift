@@ -1,9 +1,9 @@
 import ArgumentParser
+import BinlogInput
 import ClusterAPI
 import Common
-import FilterArguments
 import MySQLClient
-import ToolArguments
+import MySQLWire
 
 struct PitrCommand: CtlCommand {
     static let configuration = CommandConfiguration(

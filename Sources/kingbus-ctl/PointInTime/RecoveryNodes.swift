@@ -2,7 +2,7 @@ import BinlogInput
 import ClusterAPI
 import Common
 import MySQLClient
-import ToolArguments
+import MySQLWire
 
 /// The MySQL ports from which a restored server may read. The command logs in there first, as the server will.
 struct RecoveryNodes {

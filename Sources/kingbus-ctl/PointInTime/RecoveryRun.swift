@@ -2,7 +2,8 @@ import ClusterAPI
 import Common
 import Glibc
 import MySQLClient
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// Carries out a ``RecoveryPlan``.
 struct RecoveryRun {

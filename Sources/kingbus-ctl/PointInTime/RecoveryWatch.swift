@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import MySQLClient
+import MySQLWire
 
 /// Decides from a series of a restored server's answers whether its recovery goes on, needs another node, or has ended.
 struct RecoveryWatch {

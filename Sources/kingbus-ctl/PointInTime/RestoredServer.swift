@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 
 /// A MySQL server on which a backup was restored.
 struct RestoredServer {

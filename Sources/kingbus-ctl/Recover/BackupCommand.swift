@@ -3,8 +3,9 @@ import BinlogInput
 import ClusterAPI
 import Common
 import FoundationEssentials
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,10 @@
 import ArgumentParser
+import BinlogInput
 import ClusterAPI
 import Common
-import FilterArguments
-import Log
-import ToolArguments
+import LogFormat
+import LogStore
+import Terminal
 
 struct RecoverCommand: AsyncParsableCommand, Sendable {
     static let configuration = CommandConfiguration(

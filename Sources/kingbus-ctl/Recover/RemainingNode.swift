@@ -1,10 +1,11 @@
 import ClusterAPI
 import Common
 import Glibc
-import Log
-import MySQLClient
+import LogFormat
+import LogStore
 import NIOCore
 import NIOPosix
+import Network
 
 /// A node that is to continue without the other members, as its data directory shows it.
 struct RemainingNode {

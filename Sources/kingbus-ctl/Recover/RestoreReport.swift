@@ -1,6 +1,7 @@
 import Archive
 import Common
-import ToolArguments
+import LogFormat
+import Terminal
 
 /// What `recover --from-archive` prints.
 struct RestoreReport {

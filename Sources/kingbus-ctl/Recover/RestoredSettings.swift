@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 
 /// The settings of a cluster that is restored from its archive.
 ///

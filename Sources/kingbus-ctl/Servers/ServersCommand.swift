@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClusterAPI
 import Common
-import ToolArguments
 
 struct ServersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

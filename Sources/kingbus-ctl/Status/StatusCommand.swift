@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import LogFormat
 
 struct StatusCommand: RepeatedCommand {
     static let configuration = CommandConfiguration(

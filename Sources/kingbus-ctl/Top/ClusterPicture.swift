@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 
 /// What the nodes of a cluster have answered lately, for `top`. It sends no requests and has no clock.
 ///

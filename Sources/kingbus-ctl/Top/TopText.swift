@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 
 /// The view of `top` as lines for people.
 struct TopText {

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import ToolArguments
 
 /// Removes the transactions that only a crashed primary has, before the server starts again. With them, it could not replicate from the
 /// cluster.

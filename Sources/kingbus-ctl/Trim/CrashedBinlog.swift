@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 import Glibc
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// The last file of the binary log of a server that does not run, and the transactions in it.
 struct CrashedBinlog {

@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 import FoundationEssentials
 import Glibc
-import ToolArguments
+import Terminal
 
 /// The data directory of a MySQL server that does not run. As long as this object exists, the server cannot start.
 final class StoppedServer {

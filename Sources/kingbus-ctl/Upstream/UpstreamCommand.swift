@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClusterAPI
 import Common
-import ToolArguments
 
 struct UpstreamCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
-import ToolArguments
+import MySQLWire
 
 extension UpstreamCommand {
     struct Switch: CtlCommand {

@@ -1,7 +1,8 @@
 import ClusterAPI
 import Common
 import Glibc
-import ToolArguments
+import MySQLWire
+import Terminal
 
 /// The servers that `upstream set` or `upstream switch` names, checked, and separated from the password that a URL may contain.
 struct UpstreamURLs: Hashable {

@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import MySQLClient
-import ToolArguments
+import Terminal
 
 /// The new password of a user: from a file, or typed twice.
 struct NewPassword: ParsableArguments {

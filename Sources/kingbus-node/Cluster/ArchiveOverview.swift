@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 import NodeBase
 
 /// The archive's state and alerts, from the cluster's settings and the members' reports.

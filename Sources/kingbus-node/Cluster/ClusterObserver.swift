@@ -1,6 +1,8 @@
 import ClusterAPI
 import Common
-import Log
+import LogFormat
+import LogStore
+import MySQLWire
 import NIOCore
 import NodeArchive
 import NodeBase

@@ -1,6 +1,6 @@
 import ClusterAPI
-import Common
 import FoundationEssentials
+import LogFormat
 import NodeBase
 import NodeFailover
 

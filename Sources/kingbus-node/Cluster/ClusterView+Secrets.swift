@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 import NodeBase
 import NodeConsensus
 import Raft
@@ -7,7 +8,7 @@ import Raft
 /// The secret files of the members, by their reports.
 extension ClusterView {
     /// The report of a member that can be reached; nil for others.
-    private func current(_ member: Common.Member) -> ClusterReport? {
+    private func current(_ member: LogFormat.Member) -> ClusterReport? {
         if member.name == own.name, member.incarnation == own.incarnation { return own }
         guard let heard = heard[memberID(member)], heard.isConnected, heard.isFresh(now) else { return nil }
         return heard.report

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 import NIOCore
 import NodeConsensus
 import NodeFailover

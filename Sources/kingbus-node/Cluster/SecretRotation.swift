@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 import Logging
 import NIOCore
 import NodeBase

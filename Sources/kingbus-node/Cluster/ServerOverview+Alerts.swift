@@ -1,6 +1,8 @@
 import ClusterAPI
 import Common
+import LogFormat
 import MySQLClient
+import MySQLWire
 import NodeBase
 import NodeFailover
 import NodeUpstream

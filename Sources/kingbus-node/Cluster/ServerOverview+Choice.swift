@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 import NodeAdmin
 import NodeBase
 import NodeFailover

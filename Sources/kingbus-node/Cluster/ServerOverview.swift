@@ -1,7 +1,9 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import LogFormat
 import MySQLClient
+import MySQLWire
 import NodeAdmin
 import NodeFailover
 

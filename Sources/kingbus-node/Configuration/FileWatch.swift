@@ -1,4 +1,4 @@
-import ToolArguments
+import Terminal
 
 /// Notices that files were changed or replaced, also behind symbolic links. Call ``isDue(_:)`` once a second.
 ///

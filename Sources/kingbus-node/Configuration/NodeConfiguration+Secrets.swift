@@ -1,7 +1,8 @@
 import Common
 import Glibc
+import MySQLWire
 import NodeBase
-import ToolArguments
+import Terminal
 
 /// The files with secrets that the options name.
 extension NodeConfiguration {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Logging
+import MySQLWire
 import NodeBase
 
 /// Finds likely mistakes in a configuration with which the node can run. They are not refused, because a node that has started with its options

@@ -1,7 +1,7 @@
 import Common
 import Foundation
 import NodeBase
-import ToolArguments
+import Terminal
 import Yams
 
 /// Values of options that are not on the command line: from the environment, or else from the configuration file.

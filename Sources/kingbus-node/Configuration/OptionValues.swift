@@ -1,6 +1,6 @@
 import Common
 import NodeBase
-import ToolArguments
+import Terminal
 
 /// Reads sizes and durations of options.
 enum Quantities {

@@ -1,5 +1,5 @@
-import MySQLClient
 import NIOSSL
+import Network
 import NodeBase
 
 extension NodeConfiguration.TLSFiles {

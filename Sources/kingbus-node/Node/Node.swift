@@ -1,7 +1,9 @@
 import ClusterAPI
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
+import MySQLWire
 import NIOCore
 import NIOPosix
 import NIOSSL

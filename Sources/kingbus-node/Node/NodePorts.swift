@@ -4,7 +4,7 @@ import NIOPosix
 import NodeAdmin
 import NodeBase
 import NodeServing
-import ToolArguments
+import Terminal
 
 /// The ports for clients. They are opened before the node is made.
 struct NodePorts: Sendable {

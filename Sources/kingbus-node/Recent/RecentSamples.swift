@@ -1,5 +1,5 @@
 import ClusterAPI
-import Log
+import LogStore
 
 /// The load and the lags of the last hour. It is only in memory, and has no clock.
 ///

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 
 extension AlertAnswer {
     init(_ damage: SegmentDamage, directory: String, isAlone: Bool, hasArchive: Bool = false) {

@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import Logging
 import NIOPosix
 import NodeConsensus

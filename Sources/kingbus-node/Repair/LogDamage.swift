@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import NodeConsensus
 
 /// A damaged file of the log. A copy from another member or from the archive must replace it before the node starts.
@@ -28,7 +28,7 @@ struct LogDamage: Sendable {
     /// cluster may have replaced them. Then everything after them would be wrong, too.
     var mayBeLeftOut: Bool { contents.lastIndex <= commitIndex }
 
-    var others: [Common.Member] { state.membership.members.filter { memberID($0) != memberID(identity) } }
+    var others: [LogFormat.Member] { state.membership.members.filter { memberID($0) != memberID(identity) } }
 
     /// The damage that recovery has found; nil if other members cannot replace the file.
     init?(_ error: LogError, of damaged: DamagedLog) {

@@ -1,6 +1,7 @@
 import Archive
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOPosix
 import NodePeers
@@ -25,7 +26,7 @@ struct SegmentSource: Sendable {
     var local: Peers.Local
     var tls: PeerTLS?
     /// The other members.
-    var members: [Common.Member]
+    var members: [LogFormat.Member]
     /// Nil if the cluster has no archive.
     var archive: ArchiveSource?
     var logger: Logger
@@ -47,7 +48,7 @@ struct SegmentSource: Sendable {
         logger.info("the archive gave this node the segment of entry \(incoming.contents.firstIndex)")
     }
 
-    private func complete(_ incoming: IncomingSegment, from member: Common.Member) async throws {
+    private func complete(_ incoming: IncomingSegment, from member: LogFormat.Member) async throws {
         let fetch = SegmentFetch(local: local, tls: tls, member: member)
         while true {
             let isContinued = incoming.byteCount > 0

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 
 /// A reader, consumer, member or archive that still needs a part of the log, and how much of the log may be kept for it.
 struct LogHolder: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Common
 import HTTPTypes
+import LogFormat
 import NodeAdmin
 import NodeConsensus
 import Raft

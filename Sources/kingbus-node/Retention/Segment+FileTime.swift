@@ -1,5 +1,5 @@
 import FoundationEssentials
-import Log
+import LogStore
 
 extension Segment {
     /// When the file was last written, in seconds since 1970; nil if it is gone.

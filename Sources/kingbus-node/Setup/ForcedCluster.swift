@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOPosix
 import NodeBase
@@ -54,7 +55,7 @@ struct ForcedCluster: Sendable {
     /// Whether the running voters and this node can continue the cluster.
     ///
     /// - Parameter running: members other than this node.
-    static func hasMajority(_ running: [Common.Member], of membership: Membership, with identity: MemberIdentity) -> Bool {
+    static func hasMajority(_ running: [LogFormat.Member], of membership: Membership, with identity: MemberIdentity) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
         let count = voters.count { voter in memberID(voter) == memberID(identity) || running.contains { $0.isSame(as: voter) } }
         return !running.isEmpty && 2 * count > voters.count
@@ -64,13 +65,13 @@ struct ForcedCluster: Sendable {
     ///
     /// - Throws: ``NodeError`` if one of them remembers a newer state of this data directory, or has begun a new cluster itself. A second new
     ///   cluster beside that one would store other transactions, and could choose another primary.
-    private func running(_ members: [Common.Member], _ log: Log, _ clusterID: SourceID) async throws -> [Common.Member] {
+    private func running(_ members: [LogFormat.Member], _ log: Log, _ clusterID: SourceID) async throws -> [LogFormat.Member] {
         guard !members.isEmpty else { return [] }
         let peers = Peers(
             listen: configuration.peerListen, tls: try configuration.peerTLS.map { try PeerTLS($0) },
             local: Peers.Local(configuration, log.recovered.identity, clusterID, PeerRun(log)), catalog: log.catalog,
             spoolDirectory: log.spoolDirectory, group: MultiThreadedEventLoopGroup.singleton, logger: logger, takesPart: false)
-        let (running, refusal) = await withTaskGroup(of: (member: Common.Member, refusal: PeerError?)?.self) { group in
+        let (running, refusal) = await withTaskGroup(of: (member: LogFormat.Member, refusal: PeerError?)?.self) { group in
             for member in members {
                 guard let address = HostPort(parsing: member.peerAddress) else { continue }
                 group.addTask {
@@ -81,7 +82,7 @@ struct ForcedCluster: Sendable {
                     return (member, nil)
                 }
             }
-            var found: [Common.Member] = []
+            var found: [LogFormat.Member] = []
             var refusal: PeerError?
             for await answer in group {
                 if let answer { found.append(answer.member) }

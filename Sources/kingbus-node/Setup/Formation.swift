@@ -1,6 +1,6 @@
 import ClusterAPI
-import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NodeBase
 import NodePeers

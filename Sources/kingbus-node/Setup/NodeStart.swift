@@ -1,12 +1,12 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import NIOPosix
 import NodeBase
 import NodeConsensus
 import NodePeers
-import ToolArguments
+import Terminal
 
 /// Everything that a node needs to run: a log that belongs to a cluster, and connections to the other members.
 struct NodeStart {

@@ -1,6 +1,7 @@
 import Archive
 import Common
-import Log
+import LogFormat
+import LogStore
 import TestSupport
 
 /// The segment files of a log, in memory. A copy of the value is a history that parts from this one.

@@ -1,7 +1,7 @@
 import CChecksums
 import Common
-import Testing
 import TestSupport
+import Testing
 
 @Suite struct ChecksumTests {
     /// The check value that each CRC's definition names.

@@ -1,6 +1,6 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
 /// Bytes that no server wrote: every decoder answers with a value or an error.
 @Suite struct HostileEventTests {

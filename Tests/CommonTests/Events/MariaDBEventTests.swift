@@ -1,6 +1,6 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
 @Suite struct MariaDBEventTests {
     static let shapes = "mariadb-10.11.19-shapes.000001"

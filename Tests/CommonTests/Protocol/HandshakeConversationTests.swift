@@ -1,4 +1,4 @@
-import Common
+import MySQLWire
 import Testing
 
 /// Our client against our server, on every path that a login can take.

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import Testing
 
 /// Payloads that are too large and are skipped.

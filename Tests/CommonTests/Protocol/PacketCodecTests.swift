@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import Testing
 
 @Suite struct PacketCodecTests {

@@ -1,6 +1,7 @@
 import Common
-import Testing
+import MySQLWire
 import TestSupport
+import Testing
 
 @Suite struct PacketCompressorTests {
     private static let algorithms = PacketCompression.Algorithm.allCases

@@ -1,6 +1,7 @@
 import Common
-import Testing
+import MySQLWire
 import TestSupport
+import Testing
 
 @Suite struct PacketTests {
     private static let full = PacketFraming.maxPacketPayloadBytes

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 enum Fixture {
     /// 1, 2, … 20.

@@ -1,7 +1,8 @@
 import Common
 import Foundation
-import Testing
+import MySQLWire
 import TestSupport
+import Testing
 
 /// Mutated payloads in every state. Each state machine must answer or report an error, and must never trap.
 @Suite struct ProtocolMutationTests {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import Testing
 
 /// Expected values come from Python's hashlib, for the nonce 01 02 … 14.

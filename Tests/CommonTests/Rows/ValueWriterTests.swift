@@ -1,4 +1,5 @@
 @testable import Common
+import TestSupport
 import Testing
 
 @Suite struct ValueWriterTests {

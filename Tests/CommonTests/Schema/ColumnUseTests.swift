@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Common
@@ -38,22 +39,6 @@ import Testing
         var map = try map([.timestamp2, .long])
         schema.markUses(in: &map, [("at", false), ("n", false)])
         #expect(map.dependsOnTimeZone)
-    }
-
-    @Test("a generated column is computed again if it may read one that was redefined")
-    func redefined() throws {
-        var log = try SchemaLog(today: "CREATE TABLE t (p INT, net INT AS (p*3) STORED, gross INT AS (net+1) STORED)")
-        log.add("ALTER TABLE t MODIFY net INT AS (p*3) STORED")
-        var former = try TableMapEvent.mapping("t", "p INT, net INT, gross INT")
-        try log.history.complete(&former, at: 0)
-        guard case .exists(let today) = log.history.fate(of: former, at: 0) else {
-            Issue.record("the table is not followed")
-            return
-        }
-        let migration = TableMigration(former, today, for: .sql, isMariaDB: false, knowsZone: false)
-        var computed: [Int] = []
-        for index in migration.sources.indices { if case .computed = migration.sources[index] { computed.append(index) } }
-        #expect(computed == [1, 2])
     }
 
     @Test("a DATETIME depends on the time zone if it is a TIMESTAMP today", arguments: ["TIMESTAMP", "DATETIME"])

@@ -1,3 +1,5 @@
+import TestSupport
+
 @testable import Common
 
 /// A log of DDL statements, for tests of what is known of its tables.

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Common
+@testable import LogFormat
 
 /// The history, and the other parts of the settings that need feature level 5.
 struct HistoryTests {

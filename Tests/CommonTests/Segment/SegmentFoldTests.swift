@@ -1,6 +1,7 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
 @Suite struct SegmentFoldTests {
     @Test("whole transactions are executed at once, chunked ones with their last chunk")

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import TestSupport
 
 /// States and entries for the tests of the segment format.

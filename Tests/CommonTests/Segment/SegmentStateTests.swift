@@ -1,6 +1,7 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
 @Suite struct SegmentStateTests {
     @Test("a state survives encoding and decoding, and its file header is the same")

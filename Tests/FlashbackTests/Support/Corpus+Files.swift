@@ -1,6 +1,6 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
 extension Corpus {
     /// A file with row changes.

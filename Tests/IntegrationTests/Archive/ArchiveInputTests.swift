@@ -1,7 +1,7 @@
 import Archive
 import Common
 import Foundation
-import Log
+import LogStore
 import TestSupport
 import Testing
 

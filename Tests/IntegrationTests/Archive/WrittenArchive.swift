@@ -1,7 +1,8 @@
 import Archive
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import ObjectStore
 import TestSupport
 

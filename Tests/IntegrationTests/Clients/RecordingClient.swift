@@ -1,6 +1,7 @@
 import Common
 import Foundation
 import Glibc
+import MySQLWire
 import TestSupport
 
 /// A client that logs in with canal's capabilities, and keeps everything that a tool can see of an answer. It blocks its thread.

@@ -1,6 +1,6 @@
 import Foundation
-import Testing
 import TestSupport
+import Testing
 
 /// Compares `--where` with the WHERE of the server that wrote the rows, and tests columns that can only be read with a schema.
 @Suite(.serialized, .fewAtATime)

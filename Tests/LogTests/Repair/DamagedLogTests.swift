@@ -1,8 +1,9 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 /// A log that cannot be opened, and that other nodes can repair.
 @Suite struct DamagedLogTests {

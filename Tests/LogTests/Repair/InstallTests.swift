@@ -1,8 +1,8 @@
 import Common
-import Testing
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 /// Replacing a damaged file by another node's.
 @Suite struct InstallTests {

@@ -1,8 +1,9 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 /// A log of four files on two nodes. The copies differ only in the durable marks.
 struct RepairSamples {

@@ -1,8 +1,9 @@
 import Common
-import Testing
+import LogFormat
 import TestSupport
+import Testing
 
-@testable import Log
+@testable import LogStore
 
 /// Scans of segments.
 @Suite struct SegmentScanTests {

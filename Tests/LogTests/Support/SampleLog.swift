@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 
 /// Makes entries that follow each other, keeping the state as a leader does.
 struct SampleLog {

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 
 @testable import kingbus_node
 

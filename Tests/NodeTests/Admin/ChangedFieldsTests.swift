@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import Testing
 
 @testable import NodeBase

@@ -1,4 +1,4 @@
-import Log
+import LogStore
 import Testing
 
 @testable import NodeAdmin

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import Testing
 
 @testable import NodeBase

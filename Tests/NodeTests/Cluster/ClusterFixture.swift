@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 import NIOCore
 import Raft
 
@@ -9,8 +9,8 @@ import Raft
 enum ClusterFixture {
     static let now = NIODeadline.uptimeNanoseconds(1_000_000_000_000)
 
-    static func member(_ name: String, incarnation: UInt64 = 0, role: Common.Member.Role = .voter) -> Common.Member {
-        Common.Member(
+    static func member(_ name: String, incarnation: UInt64 = 0, role: LogFormat.Member.Role = .voter) -> LogFormat.Member {
+        LogFormat.Member(
             name: name, incarnation: incarnation == 0 ? UInt64(name.utf8.last ?? 0) : incarnation, role: role, peerAddress: "\(name):7707",
             mysqlAddress: "\(name):3307", adminAddress: "\(name):8707")
     }

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Common
+import LogFormat
 import NIOCore
 import Testing
 
@@ -125,7 +125,7 @@ import Testing
     }
 
     @Test func `the reachable voter with the highest priority should lead, if that is higher than the leader's`() {
-        func preferred(_ own: Int, _ second: Int, _ third: Int, ago: TimeAmount = .zero, role: Common.Member.Role = .voter) -> String? {
+        func preferred(_ own: Int, _ second: Int, _ third: Int, ago: TimeAmount = .zero, role: LogFormat.Member.Role = .voter) -> String? {
             let members = [ClusterFixture.member("n1"), ClusterFixture.member("n2"), ClusterFixture.member("n3", role: role)]
             return ClusterFixture.view(
                 own: ClusterFixture.report("n1", role: .leader, priority: own), leader: "n1",
@@ -177,7 +177,7 @@ import Testing
 
     @Test func `a voter that is ready to pull, reachable and undamaged can replace a leader that cannot pull`() {
         func pullers(
-            canPull: Bool? = true, ago: TimeAmount = .zero, role: Common.Member.Role = .voter, alerts: [AlertAnswer] = []
+            canPull: Bool? = true, ago: TimeAmount = .zero, role: LogFormat.Member.Role = .voter, alerts: [AlertAnswer] = []
         ) -> [String] {
             var other = ClusterFixture.report("n2", alerts: alerts)
             other.canPull = canPull

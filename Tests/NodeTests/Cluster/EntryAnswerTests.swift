@@ -1,7 +1,7 @@
 import ClusterAPI
-import Common
 import Hummingbird
-import Log
+import LogFormat
+import LogStore
 import Testing
 
 @testable import NodeAdmin

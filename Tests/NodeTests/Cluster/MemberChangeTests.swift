@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Hummingbird
+import LogFormat
 import Testing
 
 @testable import NodeAdmin
@@ -130,7 +131,7 @@ import Testing
 
     @Test func `the next leader must be a reachable voter, or the leader itself`() throws {
         let members = [ClusterFixture.member("n1"), ClusterFixture.member("n2"), ClusterFixture.member("n3", role: .learner)]
-        func successor(_ name: String?, of members: [Common.Member], reachable: Bool = true) -> String {
+        func successor(_ name: String?, of members: [LogFormat.Member], reachable: Bool = true) -> String {
             do throws(AdminError) {
                 let membership = Membership(members: members)
                 return try MemberChange.successor(name, in: membership, leader: "n1") { _ in reachable }?.name ?? "anyone"

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Common
 import Foundation
+import LogFormat
 import Logging
 import Synchronization
 import TestSupport
@@ -115,7 +116,7 @@ import Testing
     @Test func `the format of the log is known before an error in another option`() throws {
         let command = try #require(
             try KingbusNode.parseAsRoot(["--config", try file("options.yaml", "log-format: json\nmin-free: much\n")]) as? KingbusNode)
-        var format: LogFormat?
+        var format: LogLineFormat?
         #expect(throws: NodeError.self) { try NodeConfiguration(command, environment: [:]) { format = $0 } }
         #expect(format == .json)
     }

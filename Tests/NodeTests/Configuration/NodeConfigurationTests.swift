@@ -2,7 +2,9 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Foundation
+import LogFormat
 import Logging
+import MySQLWire
 import Synchronization
 import Testing
 

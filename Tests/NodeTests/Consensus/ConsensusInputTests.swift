@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import NIOEmbedded
@@ -15,11 +16,11 @@ import Testing
         let loop = EmbeddedEventLoop()
         let log: Log
         let consensus: Consensus
-        let other = Common.Member(name: "n2", incarnation: 2, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")
+        let other = LogFormat.Member(name: "n2", incarnation: 2, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")
 
         init(_ directory: String) throws {
             log = try Log.open(directory: directory, options: LogOptions(name: "n1"))
-            let own = Common.Member(
+            let own = LogFormat.Member(
                 name: "n1", incarnation: log.recovered.identity.incarnation, role: .voter, peerAddress: "", mysqlAddress: "",
                 adminAddress: "")
             let empty = LogState(

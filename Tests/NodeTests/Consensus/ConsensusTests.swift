@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import NIOPosix
@@ -33,7 +34,7 @@ import Testing
             if let found = recovered.state {
                 state = found
             } else {
-                let member = Common.Member(
+                let member = LogFormat.Member(
                     name: "n1", incarnation: recovered.identity.incarnation, role: .voter, peerAddress: "", mysqlAddress: "",
                     adminAddress: "")
                 let empty = LogState(

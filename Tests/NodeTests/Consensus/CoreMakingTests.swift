@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Raft
 import Testing
 
@@ -14,7 +15,7 @@ import Testing
         do {
             let log = try Log.open(directory: directory, options: LogOptions(name: "n1"))
             let identity = log.recovered.identity
-            let member = Common.Member(
+            let member = LogFormat.Member(
                 name: "n1", incarnation: identity.incarnation, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")
             let empty = LogState(
                 clusterID: SourceID(high: 7, low: 7), serverID: 77, serverUUID: SourceID(high: 7, low: 8),

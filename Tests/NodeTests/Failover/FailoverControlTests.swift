@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Hummingbird
+import LogFormat
 import MySQLClient
 import Testing
 

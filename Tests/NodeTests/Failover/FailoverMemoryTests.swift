@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import NIOCore
 import Testing
 

@@ -1,6 +1,8 @@
 import ClusterAPI
 import Common
+import LogFormat
 import MySQLClient
+import MySQLWire
 import NIOCore
 import Testing
 

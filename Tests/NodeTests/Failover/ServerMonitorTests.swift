@@ -1,6 +1,7 @@
 import Common
 import Logging
 import MySQLClient
+import MySQLWire
 import NIOCore
 import Synchronization
 import TestSupport

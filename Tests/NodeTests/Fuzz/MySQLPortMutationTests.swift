@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogStore
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOSSL

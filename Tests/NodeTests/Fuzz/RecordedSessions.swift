@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The commands that known clients send after their login.
 enum RecordedSessions {

@@ -1,5 +1,5 @@
-import Common
 import Logging
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOSSL

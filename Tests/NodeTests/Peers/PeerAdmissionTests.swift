@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import Testing
 
 @testable import NodePeers
@@ -61,7 +62,7 @@ import Testing
         let local = Peers.Local(
             name: "n1", incarnation: 1, clusterID: row.local, initialCluster: "", peer: "n1:7707", mysql: "", admin: "", segmentSize: 1)
         let member = { (name: String, incarnation: UInt64) in
-            Common.Member(
+            LogFormat.Member(
                 name: name, incarnation: incarnation, role: .voter, peerAddress: "\(name):7707", mysqlAddress: "", adminAddress: "")
         }
         let hello = PeerHello(

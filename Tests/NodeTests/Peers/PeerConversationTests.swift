@@ -1,5 +1,6 @@
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import Raft
@@ -144,7 +145,7 @@ import Testing
         logger.logLevel = .warning
         let node = try await PeerNode("n1", incarnation: 2, logger: logger)
         let other = try await PeerNode("n2", incarnation: 2)
-        let formerSelf = Common.Member(
+        let formerSelf = LogFormat.Member(
             name: "n1", incarnation: 1, role: .voter, peerAddress: "\(await node.address)", mysqlAddress: "", adminAddress: "")
         var former = await other.member()
         former.incarnation = 1

@@ -1,6 +1,7 @@
 import Common
 import Dispatch
-import Log
+import LogFormat
+import LogStore
 import NIOCore
 import NIOPosix
 import Raft
@@ -69,7 +70,7 @@ import Testing
             clusterID: PeerNode.cluster, name: "n2", incarnation: 1, initialCluster: "", peer: "", mysql: "", admin: "", segmentSize: 1)
         accepted.writeFrame(.answer, body: PeerAnswer(refusal: nil, hello: hello).encoded())
         let server = try await RawServer(answer: Array(accepted.readableBytesView))
-        let deaf = Common.Member(
+        let deaf = LogFormat.Member(
             name: "n2", incarnation: 1, role: .voter, peerAddress: "\(server.address)", mysqlAddress: "", adminAddress: "")
         node.peers.setMembers([deaf])
         let id = MemberID(name: "n2", incarnation: 1)

@@ -1,6 +1,6 @@
 import Common
 import Foundation
-import Log
+import LogStore
 import Raft
 import Synchronization
 import TestSupport

@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import NIOPosix
@@ -98,9 +99,9 @@ final class PeerNode: Sendable {
         get async { HostPort(host: host, port: await peers.boundPort ?? 0) }
     }
 
-    func member(at address: HostPort? = nil) async -> Common.Member {
+    func member(at address: HostPort? = nil) async -> LogFormat.Member {
         let own = await self.address
-        return Common.Member(
+        return LogFormat.Member(
             name: name, incarnation: incarnation, role: .voter, peerAddress: "\(address ?? own)", mysqlAddress: "", adminAddress: "")
     }
 

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Log
+import LogStore
 import TestSupport
 import Testing
 

@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import Raft
@@ -52,18 +53,18 @@ final class RepairFixture {
             name: name, incarnation: incarnation, clusterID: cluster, initialCluster: "", peer: "", mysql: "", admin: "", segmentSize: 1)
     }
 
-    static func member(_ name: String, _ incarnation: UInt64, _ address: String) -> Common.Member {
-        Common.Member(name: name, incarnation: incarnation, role: .voter, peerAddress: address, mysqlAddress: "", adminAddress: "")
+    static func member(_ name: String, _ incarnation: UInt64, _ address: String) -> LogFormat.Member {
+        LogFormat.Member(name: name, incarnation: incarnation, role: .voter, peerAddress: address, mysqlAddress: "", adminAddress: "")
     }
 
     var clusterID: SourceID { donor.state.clusterID }
 
     /// The member that has all files.
-    var member: Common.Member {
+    var member: LogFormat.Member {
         get async { Self.member("n1", 1, "127.0.0.1:\(await peers.boundPort ?? 0)") }
     }
 
-    func fetch(from member: Common.Member, as name: String = "n2", silence: TimeAmount = .minutes(10)) -> SegmentFetch {
+    func fetch(from member: LogFormat.Member, as name: String = "n2", silence: TimeAmount = .minutes(10)) -> SegmentFetch {
         SegmentFetch(local: Self.local(name, 2, clusterID), tls: nil, member: member, silence: silence)
     }
 

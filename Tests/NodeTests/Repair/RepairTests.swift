@@ -1,6 +1,7 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Synchronization
 import TestSupport
 import Testing
@@ -11,7 +12,7 @@ import Testing
 /// How a running node finds damage in its log, and repairs it.
 @Suite struct RepairTests {
     private func repair(
-        _ fixture: RepairFixture, members: [Common.Member], scrubs: Bool = false, bytesPerSecond: Int = 32 << 20,
+        _ fixture: RepairFixture, members: [LogFormat.Member], scrubs: Bool = false, bytesPerSecond: Int = 32 << 20,
         hasRoom: @escaping @Sendable (UInt64) -> Bool = { _ in true }
     ) throws -> Repair {
         var options = Repair.Options()

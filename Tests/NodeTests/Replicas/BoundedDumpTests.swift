@@ -1,7 +1,9 @@
 import ClusterAPI
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import TestSupport

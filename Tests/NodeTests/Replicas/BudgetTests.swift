@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Logging
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import Testing

@@ -1,5 +1,7 @@
 import Common
-import Log
+import LogFormat
+import LogStore
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import Testing

@@ -1,5 +1,7 @@
 import Common
+import LogFormat
 import Logging
+import MySQLWire
 import Testing
 
 @testable import NodeBase

@@ -2,6 +2,7 @@ import ArgumentParser
 import Common
 import Foundation
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOPosix

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOPosix

@@ -1,6 +1,8 @@
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
+import MySQLWire
 import NIOCore
 import Testing
 

@@ -1,5 +1,5 @@
 import Foundation
-import Log
+import LogStore
 import Testing
 
 @testable import kingbus_node

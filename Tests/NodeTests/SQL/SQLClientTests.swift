@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 import Testing
 
 @testable import NodeServing

@@ -1,4 +1,6 @@
 import Common
+import LogFormat
+import MySQLWire
 
 @testable import NodeServing
 

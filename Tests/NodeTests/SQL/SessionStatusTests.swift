@@ -1,4 +1,4 @@
-import Common
+import MySQLWire
 import Testing
 
 @testable import NodeServing

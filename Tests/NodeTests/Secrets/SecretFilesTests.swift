@@ -3,8 +3,8 @@ import Common
 import Foundation
 import Glibc
 import NodeBase
+import Terminal
 import Testing
-import ToolArguments
 
 @testable import kingbus_node
 

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
 import Raft
 import Synchronization
@@ -23,7 +23,7 @@ import Testing
     private func open() throws -> Log { try Log.open(directory: directory, options: LogOptions(name: "n1")) }
 
     /// Writes the log of n1, which is a member beside others.
-    private func write(_ others: [Common.Member]) throws {
+    private func write(_ others: [LogFormat.Member]) throws {
         let log = try open()
         defer { log.stop() }
         let own = RepairFixture.member("n1", log.recovered.identity.incarnation, "127.0.0.1:1")
@@ -112,7 +112,7 @@ import Testing
     @Test func `a minority of running members does not prevent it`() {
         let voters = (1...5).map { RepairFixture.member("n\($0)", UInt64($0), "") }
         let own = MemberIdentity(name: "n1", incarnation: 1)
-        func hasMajority(_ running: ArraySlice<Common.Member>, of count: Int) -> Bool {
+        func hasMajority(_ running: ArraySlice<LogFormat.Member>, of count: Int) -> Bool {
             ForcedCluster.hasMajority(Array(running), of: Membership(members: Array(voters.prefix(count))), with: own)
         }
         #expect(!hasMajority([], of: 1) && !hasMajority([], of: 3))

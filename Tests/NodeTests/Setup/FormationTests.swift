@@ -1,6 +1,7 @@
 import ArgumentParser
 import Common
-import Log
+import LogFormat
+import LogStore
 import Logging
 import Testing
 

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Common
 import Foundation
-import Log
+import LogStore
 import NIOPosix
 import Testing
 

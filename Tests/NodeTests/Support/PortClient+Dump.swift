@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import Testing
 
 /// What a client has received of a dump.

@@ -1,6 +1,7 @@
 import Common
-import Log
+import LogStore
 import Logging
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOSSL

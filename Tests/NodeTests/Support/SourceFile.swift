@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import TestSupport
 
 /// An event of a source's binlog, and its position.

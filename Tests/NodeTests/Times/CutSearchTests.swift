@@ -2,7 +2,8 @@ import Archive
 import ClusterAPI
 import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NodeAdmin
 import NodeConsensus

@@ -1,7 +1,7 @@
 import Foundation
-import MySQLClient
 import NIOCore
 import NIOSSL
+import Network
 import Testing
 
 @testable import NodeBase

@@ -4,7 +4,7 @@ import NIOPosix
 import TestSupport
 import Testing
 
-@testable import MySQLClient
+@testable import Network
 
 /// Connections to names whose lookups are slow, fail or change.
 @Suite struct ConnectorTests {

@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 import NIOCore
 import NIOPosix
 import Synchronization

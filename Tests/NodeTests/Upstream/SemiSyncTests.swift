@@ -1,4 +1,5 @@
-import Common
+import LogFormat
+import MySQLWire
 import Testing
 
 @testable import NodeBase

@@ -1,5 +1,7 @@
 import Common
 import Glibc
+import LogFormat
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOPosix

@@ -1,6 +1,6 @@
-import Common
 import Foundation
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOEmbedded
 import NIOSSL

@@ -1,7 +1,8 @@
-import Common
 import Foundation
-import Log
+import LogFormat
+import LogStore
 import Logging
+import MySQLWire
 import NIOCore
 import NIOPosix
 import Raft

@@ -1,5 +1,5 @@
 import Archive
-import Common
+import LogFormat
 
 /// What the oracle has seen one cluster commit. A copy of a node begins with the record of its cluster at that time.
 struct ArchiveRecord {

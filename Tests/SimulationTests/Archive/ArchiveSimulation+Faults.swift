@@ -1,5 +1,5 @@
-import Common
-import Log
+import LogFormat
+import LogStore
 import ObjectStore
 import Raft
 import TestSupport

@@ -1,4 +1,4 @@
-import Common
+import LogFormat
 import MySQLClient
 
 @testable import NodeFailover

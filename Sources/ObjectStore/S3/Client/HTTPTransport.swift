@@ -1,11 +1,11 @@
 import AsyncHTTPClient
 import Common
 import Glibc
-import MySQLClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import Network
 import Synchronization
 
 /// Sends HTTP requests for threads that wait for the answer, and keeps the connections open.

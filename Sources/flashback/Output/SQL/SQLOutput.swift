@@ -1,7 +1,7 @@
 import BinlogInput
 import Common
 import Glibc
-import ToolArguments
+import Terminal
 
 /// Writes SQL that undoes transactions, one statement for each row.
 struct SQLOutput: SharedOutput, ~Copyable {

@@ -1,6 +1,6 @@
 import BinlogInput
 import Common
-import ToolArguments
+import Terminal
 
 /// The SQL before, between and after the statements of `--output sql`.
 ///

@@ -3,7 +3,8 @@ import ClusterAPI
 import Common
 import Glibc
 import HTTPTypes
-import Log
+import LogFormat
+import LogStore
 import NodeAdmin
 import NodeArchive
 import NodeBase

@@ -1,7 +1,7 @@
 import ClusterAPI
-import Common
 import HTTPTypes
-import Log
+import LogFormat
+import LogStore
 import NodeAdmin
 import NodeConsensus
 

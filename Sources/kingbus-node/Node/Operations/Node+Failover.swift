@@ -1,6 +1,6 @@
 import ClusterAPI
-import Common
 import HTTPTypes
+import LogFormat
 import NodeAdmin
 import NodeBase
 import NodeConsensus

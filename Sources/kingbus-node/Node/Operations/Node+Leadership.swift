@@ -1,7 +1,8 @@
 import ClusterAPI
 import Common
 import HTTPTypes
-import Log
+import LogFormat
+import LogStore
 import Logging
 import NIOCore
 import NodeAdmin

@@ -2,7 +2,7 @@ import Archive
 import ClusterAPI
 import Common
 import HTTPTypes
-import Log
+import LogStore
 import NIOCore
 import NodeAdmin
 import NodeArchive

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import LogFormat
 import Logging
 import MySQLClient
 import NodeAdmin

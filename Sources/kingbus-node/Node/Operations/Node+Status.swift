@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
-import Log
+import LogFormat
+import LogStore
 import NodeBase
 import NodeConsensus
 import NodeServing

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import LogFormat
 import NIOCore
 import NodeAdmin
 import NodeBase

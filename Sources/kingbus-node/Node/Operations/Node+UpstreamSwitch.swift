@@ -1,6 +1,8 @@
 import ClusterAPI
 import Common
 import HTTPTypes
+import LogFormat
+import MySQLWire
 import NodeAdmin
 import NodeConsensus
 import NodeUpstream

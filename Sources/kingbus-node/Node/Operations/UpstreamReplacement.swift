@@ -1,5 +1,7 @@
 import Common
 import HTTPTypes
+import LogFormat
+import MySQLWire
 import NodeAdmin
 import NodeBase
 import NodeUpstream

@@ -1,0 +1,215 @@
+import ArgumentParser
+import Common
+import FoundationEssentials
+import MySQLWire
+
+/// The options that select transactions and changes.
+package struct FilterOptions: ParsableArguments {
+    @Option(
+        name: [.long, .customLong("include-gtids")],
+        help: ArgumentHelp(
+            "Only transactions in this GTID set; for MariaDB: 0-1-42, or 0-1-10:20. May be repeated.", valueName: "set"))
+    package var gtid: [String] = []
+
+    @Option(
+        name: [.long, .customLong("exclude-gtids")],
+        help: ArgumentHelp("Leave out transactions in this GTID set. May be repeated.", valueName: "set"))
+    package var excludeGtid: [String] = []
+
+    @Option(
+        name: .customLong("server-id"),
+        help: ArgumentHelp("Only transactions that were first written by the server with this server_id.", valueName: "n"))
+    package var serverID: UInt32?
+
+    // Unconditional: -15m is a time, and not an option.
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "Only transactions committed at this time or later: 2026-11-21T08:00:00Z, '2026-11-21 08:00:00', 14:05, 1795248000, or -1h30m.",
+            valueName: "time"))
+    package var since: String?
+
+    @Option(parsing: .unconditional, help: ArgumentHelp("Only transactions committed before this time.", valueName: "time"))
+    package var until: String?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("Like --since, but in this machine's time zone, as with mysqlbinlog.", valueName: "time"))
+    package var startDatetime: String?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("Like --until, but in this machine's time zone, as with mysqlbinlog.", valueName: "time"))
+    package var stopDatetime: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Begin with the event (for flashback, the transaction) that begins at this byte of the first file.", valueName: "n"))
+    package var startPosition: UInt64 = 0
+
+    @Option(
+        help: ArgumentHelp(
+            "End before the first event (for flashback, the first transaction) that begins at or after this byte of the last file.",
+            valueName: "n")
+    )
+    package var stopPosition: UInt64?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "Time zone of the times in this command: Europe/Berlin, +02:00, or SYSTEM for this machine's. Output is always in UTC. "
+                + "(default: UTC)", valueName: "zone"))
+    package var timeZone: String?
+
+    @Option(
+        name: [.long, .customShort("d")],
+        help: ArgumentHelp("Only changes in these databases, separated by commas. * and ? are wildcards.", valueName: "glob"))
+    package var database: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Only changes of these tables, separated by commas, as table or database.table. * and ? are wildcards.", valueName: "glob"))
+    package var table: [String] = []
+
+    @Option(help: ArgumentHelp("Leave out changes in these databases. Like --database; may be repeated.", valueName: "glob"))
+    package var excludeDatabase: [String] = []
+
+    @Option(help: ArgumentHelp("Leave out changes of these tables. Like --table; may be repeated.", valueName: "glob"))
+    package var excludeTable: [String] = []
+
+    @Option(help: ArgumentHelp("Only these kinds of changes: \(Self.kinds).", valueName: "list"))
+    package var type: [String] = []
+
+    @Option(
+        name: .customLong("where"),
+        help: ArgumentHelp(
+            "Only rows that match this condition before or after their change, written as in a WHERE clause. If repeated, all must match.",
+            discussion: """
+                For example: status='done' AND id>5. AND, OR, XOR, NOT, parentheses, =, !=, <=>, <, <=, >, >=, BETWEEN, IN, LIKE and IS \
+                [NOT] NULL, TRUE or FALSE work as in MySQL. A value without quotes ends before the next AND, OR or XOR; use quotes if \
+                the value contains such a word. Name a column (id or orders.id, in any letter case) or use its number (@1). Text is \
+                compared exactly and case-sensitively, whatever its collation is; a message on stderr reports rows that differ only by \
+                letter case. Numbers are compared exactly, and a FLOAT or DOUBLE with the nearest value of its type. TIMESTAMP is in \
+                UTC. ENUM and SET are compared by their labels, and binary columns by their bytes (0x2a, x'2a').
+                """,
+            valueName: "condition"))
+    package var conditions: [String] = []
+
+    @Option(
+        name: .customLong("rewrite-db"),
+        help: ArgumentHelp(
+            "Rename a database in row changes, and as the default database of statements. May be repeated. All other options, and "
+                + "--schema, use the new name.", valueName: "from->to"))
+    package var rewriteDatabase: [String] = []
+
+    private static let kinds = ChangeKind.allCases.map(\.rawValue).joined(separator: ", ")
+
+    package init() {}
+
+    /// Whether a time is relative, so that the same option means another time later.
+    package var hasRelativeTimes: Bool {
+        [since, until, startDatetime, stopDatetime].compactMap(\.self).contains { TimeText.isRelative($0) || TimeText.isTimeOfDay($0) }
+    }
+
+    /// A line for stderr if the times depend on this machine's time zone: the same command selects other transactions on another machine.
+    /// Also for an abbreviation, which the user may mean in another way.
+    package var timeZoneNotice: String? {
+        if let timeZone, let name = Zone.aliases[timeZone.asTyped] {
+            return "--time-zone \(timeZone) is read as \(name); abbreviations have several meanings, so write a name like that instead"
+        }
+        guard timeZone == nil else { return nil }
+        let options = [("--start-datetime", startDatetime), ("--stop-datetime", stopDatetime)]
+        let times = options.compactMap { name, text -> String? in
+            guard let text, !TimeText.isRelative(text), let local = try? time(text, in: Self.machineZone),
+                local != (try? time(text, in: Self.defaultZone))
+            else { return nil }
+            return "\(name) is \(Date(timeIntervalSince1970: Double(local / 1_000_000)).ISO8601Format())"
+        }
+        guard !times.isEmpty else { return nil }
+        let zone = "this machine's time zone, \(Zone.systemName)"
+        return "\(times.joined(separator: ", ")), because it was read in \(zone); use --time-zone for another one"
+    }
+
+    private static let machineZone = "SYSTEM"
+    private static let defaultZone = "UTC"
+
+    /// - Throws: `ValidationError` if the value of an option is wrong. The parser calls this before anything is done.
+    package func validate() throws {
+        _ = try rows()
+        _ = try transactions()
+        _ = try rewrite()
+    }
+
+    /// - Throws: `ValidationError` if there is a position for an input that is not a single file.
+    package func checkPositions(in inputs: [String]) throws {
+        for (option, isGiven, input) in [
+            ("--start-position", startPosition > 0, inputs.first), ("--stop-position", stopPosition != nil, inputs.last),
+        ] where isGiven {
+            let isFile =
+                switch input.map(InputKind.init(of:)) {
+                case .server?: (try? MySQLURL(parsing: input ?? "").path.isEmpty) == false
+                case .file?, .standardInput?: true
+                case .directory?, .archive?, nil: false
+                }
+            guard isFile else {
+                throw ValidationError("\(option) needs an input that is one file: FILE, or mysql://user@host/FILE")
+            }
+        }
+    }
+
+    /// The new names of databases.
+    package func rewrite() throws -> DatabaseRewrite {
+        do { return try DatabaseRewrite(parsing: rewriteDatabase) } catch { throw ValidationError("--rewrite-db: \(error)") }
+    }
+
+    /// Which transactions are wanted.
+    package func transactions() throws -> TransactionFilter {
+        // If both are given, a transaction must satisfy both.
+        let starts = [try time(since, in: Self.defaultZone), try time(startDatetime, in: Self.machineZone)].compactMap(\.self)
+        let ends = [try time(until, in: Self.defaultZone), try time(stopDatetime, in: Self.machineZone)].compactMap(\.self)
+        var filter = TransactionFilter(
+            included: try Self.selection(gtid), excluded: try Self.selection(excludeGtid), since: starts.max(), until: ends.min())
+        guard serverID != 0 else { throw ValidationError("--server-id cannot be 0; leave it out for all servers") }
+        filter.serverID = serverID
+        return filter
+    }
+
+    /// Which of their changes are wanted.
+    package func rows() throws -> RowFilter {
+        var filter = RowFilter(databases: database.flatMap(Glob.list), tables: table.flatMap(TablePattern.list))
+        filter.excludedDatabases = excludeDatabase.flatMap(Glob.list)
+        filter.excludedTables = excludeTable.flatMap(TablePattern.list)
+        for name in type.flatMap({ $0.split(separator: ",") }) {
+            guard let kind = ChangeKind(rawValue: name.lowercased()) else {
+                throw ValidationError("--type '\(name)' is not known; it is one of \(Self.kinds)")
+            }
+            filter.changes.insert(kind)
+        }
+        // An empty variable in a script must not select all kinds.
+        guard type.isEmpty || !filter.changes.isEmpty else { throw ValidationError("--type is empty; name one of \(Self.kinds)") }
+        filter.conditions = try conditions.map { text in
+            do { return try RowCondition(parsing: text) } catch { throw ValidationError("--where \(error)") }
+        }
+        return filter
+    }
+
+    /// - Parameter zone: the default if neither the text nor `--time-zone` names one.
+    private func time(_ text: String?, in zone: String) throws -> UInt64? {
+        guard let text else { return nil }
+        do { return try TimeText(timeZone: timeZone ?? zone).microseconds(text) } catch { throw ValidationError("\(error)") }
+    }
+
+    private static let maxShownCharacters = 200
+
+    /// Nil if there is none.
+    private static func selection(_ texts: [String]) throws -> GTIDSelection? {
+        guard !texts.isEmpty else { return nil }
+        let text = texts.joined(separator: ",")
+        do { return try GTIDSelection(parsing: text) } catch {
+            // A set can have a hundred thousand characters.
+            let shown = text.count > maxShownCharacters ? text.prefix(maxShownCharacters) + "…" : text
+            throw ValidationError(
+                "'\(shown)' is not a GTID set: \(error); write it like 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5, or 0-1-42 for MariaDB")
+        }
+    }
+}

@@ -1,0 +1,188 @@
+import Common
+
+/// Writes the history. Most events are derived from the difference between two versions of the settings, so that no change can forget its event.
+///
+/// Below feature level 5 nothing is written, because older members could not read it.
+extension ClusterSettings {
+    /// Adds an event that the settings do not show by themselves. ``recordChanges(since:at:by:)`` gives it its time and author.
+    package mutating func note(_ event: HistoryEvent) { if featureLevel >= .five { history.append(event) } }
+
+    /// Adds the events of a change, before it is proposed.
+    ///
+    /// - Parameters:
+    ///   - time: milliseconds since 1970.
+    ///   - author: the person or address that asked for the change; empty if the cluster acts by itself.
+    package mutating func recordChanges(since old: ClusterSettings, at time: UInt64, by author: String) {
+        guard featureLevel >= .five else { return }
+        let noted = history.removeEvents(after: old.history.lastNumber)
+        for event in events(since: old) + noted { record(event, at: time, by: author) }
+    }
+
+    /// Adds an event for each member that has changed since the last call.
+    package mutating func recordMembers(_ membership: Membership, at time: UInt64, by author: String) {
+        guard featureLevel >= .five else { return }
+        let new = membership.leavingJoint()
+        for event in history.members.map(new.events) ?? [] { record(event, at: time, by: author) }
+        history.members = new
+    }
+
+    private mutating func record(_ event: HistoryEvent, at time: UInt64, by author: String) {
+        var event = event
+        (event.time, event.author, event.epoch) = (time, author, failover.primary?.epoch ?? 0)
+        if let last = stepBefore(event) {
+            // The clocks of two leaders may differ.
+            event.duration = (last.duration ?? 0) &+ (time > last.time ? time - last.time : 0)
+            if author.isEmpty { event.author = last.author }
+        }
+        history.append(event)
+    }
+
+    /// The last step of the same change of the primary; nil if the event is its first step, or is not a step.
+    private func stepBefore(_ event: HistoryEvent) -> HistoryEvent? {
+        guard event.cause != nil, let last = history.events.last(where: { $0.cause != nil }) else { return nil }
+        switch event.kind {
+        case .closed: return last.kind == .leaving && last.epoch &+ 1 == event.epoch ? last : nil
+        case .failed: return last.kind == .leaving && last.epoch == event.epoch ? last : nil
+        case .chosen, .promoted: return [.closed, .chosen].contains(last.kind) && last.epoch == event.epoch ? last : nil
+        default: return nil
+        }
+    }
+
+    /// The events that lead from `old` to these settings, without number, time, epoch and author. This works at every feature level.
+    package func events(since old: ClusterSettings) -> [HistoryEvent] {
+        failover.serverEvents(since: old.failover) + failover.primaryEvents(since: old.failover)
+            + failover.controlEvents(since: old.failover)
+            + upstream.events(since: old.upstream, isPrimary: failover.primary != nil)
+    }
+}
+
+extension FailoverSettings {
+    /// The event ``HistoryEvent/Kind/chosen`` is not among them: only the leader knows why it has chosen a server.
+    fileprivate func primaryEvents(since old: FailoverSettings) -> [HistoryEvent] {
+        guard let last = old.primary, let step = primary else { return [] }
+        let name = step.server
+        switch (last.step, step.step) {
+        case (.open, .leaving):
+            let message = "\(name) is to be replaced" + (step.target.isEmpty ? "" : " with \(step.target)")
+            return [HistoryEvent(.leaving, message, subject: name, from: name, to: step.target, cause: .request)]
+        case (.leaving, .open):
+            let message = "the change was given up, and \(name) stays the primary"
+            return [HistoryEvent(.failed, message, subject: name, from: name, to: last.target, cause: .request)]
+        case (.open, .closed), (.leaving, .closed):
+            let message = "\(name) is closed: \(step.cause.text)"
+            return [HistoryEvent(.closed, message, subject: name, from: name, to: step.target, cause: step.cause)]
+        case (.chosen, .open):
+            let message = name == step.former ? "\(name) is the primary again" : "\(name) is the primary instead of \(step.former)"
+            return [HistoryEvent(.promoted, message, subject: name, from: step.former, to: name, cause: step.cause)]
+        default: return []
+        }
+    }
+
+    fileprivate func serverEvents(since old: FailoverSettings) -> [HistoryEvent] {
+        var events = old.servers.filter { self[$0.name] == nil }.map { HistoryEvent(.server, "\($0.name) is removed", subject: $0.name) }
+        for server in servers {
+            func add(_ kind: HistoryEvent.Kind, _ text: String) {
+                events.append(HistoryEvent(kind, "\(server.name) \(text)", subject: server.name))
+            }
+            guard let last = old[server.name] else {
+                add(.server, "is registered: \(server.summary)")
+                continue
+            }
+            if last.summary != server.summary { add(.server, "is changed: \(server.summary)") }
+            guard last.standing != server.standing else { continue }
+            switch server.standing {
+            case .held: add(.held, "waits for a person: \(server.reason)")
+            case .undone: add(.undone, "has undone the transactions that only it had: \(server.surplus)")
+            case .member where openPrimary?.name != server.name: add(.rejoined, "replicates again")
+            case .fenced where last.standing == .held: add(.server, "may rejoin")
+            default: break
+            }
+        }
+        return events
+    }
+
+    fileprivate func controlEvents(since old: FailoverSettings) -> [HistoryEvent] {
+        // Removing the last server resets everything.
+        guard primary != nil else { return [] }
+        var events: [HistoryEvent] = []
+        if isAutomatic != old.isAutomatic { events.append(HistoryEvent(.settings, "automatic failover is \(isAutomatic ? "on" : "off")")) }
+        if policy != old.policy { events.append(HistoryEvent(.settings, "the settings of failover are changed: \(policy.summary)")) }
+        for ended in old.maintenance where !maintenance.contains(where: { $0.server == ended.server }) {
+            events.append(HistoryEvent(.maintenance, "the maintenance of \(ended.subject) has ended", subject: ended.server))
+        }
+        for new in maintenance {
+            let last = old.maintenance.first { $0.server == new.server }
+            guard last?.until != new.until || last?.reason != new.reason else { continue }
+            let time = QuantityText.text(seconds: new.until > new.since ? new.until - new.since : 0)
+            events.append(HistoryEvent(.maintenance, "\(new.subject) is in maintenance for \(time): \(new.reason)", subject: new.server))
+        }
+        return events
+    }
+}
+
+extension UpstreamSettings {
+    /// - Parameter isPrimary: whether it is the primary among registered servers. Its changes have events of their own then.
+    fileprivate func events(since old: UpstreamSettings, isPrimary: Bool) -> [HistoryEvent] {
+        var messages = blocks.filter { block in !old.blocks.contains { $0.serverUUID == block.serverUUID } }
+            .map { "a server of the upstream is barred: \($0.message)" }
+        if case let lost = acceptedLoss.subtracting(old.acceptedLoss), !lost.isEmpty {
+            messages.append("the upstream may lack these transactions from now on: \(lost)")
+        }
+        if !isPrimary {
+            if urls != old.urls {
+                messages.append(urls.isEmpty ? "there is no upstream" : "the upstream is \(urls.joined(separator: " "))")
+            }
+            if isStarted != old.isStarted { messages.append("the upstream is \(isStarted ? "started" : "stopped")") }
+            if let last = old.facts["server_uuid"], let uuid = facts["server_uuid"], uuid != last {
+                messages.append("the log continues with the server \(uuid) instead of \(last)")
+            }
+        }
+        return messages.map { HistoryEvent(.upstream, $0) }
+    }
+}
+
+extension Membership {
+    fileprivate func events(since old: Membership) -> [HistoryEvent] {
+        let removed = old.members.filter { last in !members.contains { $0.isSame(as: last) } }.map { ($0.name, "is removed") }
+        let changed = members.compactMap { member -> (String, String)? in
+            let role = member.role == .voter ? "a voter" : "a learner"
+            guard let last = old.members.first(where: { $0.isSame(as: member) }) else {
+                return (member.name, "is added as \(role) at \(member.peerAddress)")
+            }
+            if last.role != member.role { return (member.name, "is \(role)") }
+            return last.peerAddress == member.peerAddress ? nil : (member.name, "has moved to \(member.peerAddress)")
+        }
+        return (removed + changed).map { HistoryEvent(.member, "the member \($0) \($1)", subject: $0) }
+    }
+}
+
+extension PrimaryStep.Cause {
+    /// Completes "the primary is closed: …".
+    package var text: String {
+        switch self {
+        case .first, .request: "another one was asked for"
+        case .silence: "it no longer answers"
+        case .loss: "it has lost transactions"
+        case .stuck: "it cannot commit"
+        case .adoption: "another one was promoted by hand"
+        }
+    }
+}
+
+extension RegisteredServer {
+    /// What a person has set, without the password.
+    package var summary: String { "\(url) priority \(priority)" + (zone.isEmpty ? "" : " zone \(zone)") }
+}
+
+extension FailoverPolicy {
+    /// With the names of the options.
+    package var summary: String {
+        "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
+            + (enablesEvents ? "enable-events" : "no-enable-events")
+    }
+}
+
+extension Maintenance {
+    /// "db1" or "the cluster".
+    package var subject: String { server.isEmpty ? "the cluster" : server }
+}

@@ -1,0 +1,138 @@
+import Common
+import MySQLWire
+
+/// Says what the nodes of a cluster may write to its log. It is a whole number that only rises.
+///
+/// A build refuses fields and entry kinds that it does not know. If it ignored them, it would drop state that other nodes rely on. While a
+/// cluster is upgraded one node at a time, its log must therefore hold nothing that the older nodes do not know. The level in
+/// ``ClusterSettings/featureLevel`` says how much that is, and the leader raises it once every member has reported that it supports a
+/// higher one.
+///
+/// To add a replicated field or an entry kind:
+///
+/// 1. Describe it at the highest level below. If that level is released already, add the next one, with its release.
+/// 2. Leave the field out of the encoding while it has its default value.
+/// 3. Write it only at its level. For a part of the settings, a line in ``ClusterSettings/additions`` is enough.
+public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
+    /// Entry kinds 1 to 7; fields 1 to 19 of ``LogState``, 1 to 10 of ``ClusterSettings`` and 1 of ``Membership``.
+    case one = 1
+    /// ``ClusterSettings``: the level itself (field 11), what is known about the upstream's servers (fields 12 to 14). ``LogState``:
+    /// whether the epoch's files are served with a prefix (field 20), and when a segment began (field 21).
+    case two = 2
+    /// ``ClusterSettings/User``: an old password that still works (fields 3 and 4).
+    case three = 3
+    /// ``ClusterSettings``: the registered MySQL servers and the step of a failover (fields 15 to 19).
+    case four = 4
+    /// ``ClusterSettings/User``: whether it may ask for the definitions of tables (field 5). ``ClusterSettings``: the policy of
+    /// failover, maintenance, scheduled events, the history and the archive (fields 20 to 24). ``RegisteredServer``: its zone (field 9).
+    /// ``PrimaryStep``: the causes 4 and 5.
+    case five = 5
+
+    /// The highest level that this build reads and writes.
+    public static let supported = FeatureLevel.five
+
+    /// The first release that supports it.
+    public var release: String {
+        switch self {
+        case .one: "0.1.0"
+        case .two: "0.2.0"
+        case .three: "0.3.0"
+        case .four: "0.4.0"
+        case .five: "0.5.0"
+        }
+    }
+
+    public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+}
+
+extension FeatureLevel {
+    /// The longest name of a release, in bytes.
+    private static let maxReleaseBytes = 32
+
+    /// Its number (8 bytes), then its release as text, which a build that does not support it shows to the user.
+    func encoded() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.append(littleEndian: rawValue)
+        bytes.append(contentsOf: release.utf8)
+        return bytes
+    }
+
+    /// - Throws: ``CodecError`` with the code `unsupported` if this build does not support the level: its reason names the release that
+    ///   does.
+    init(decoding value: RawSpan) throws(CodecError) {
+        var reader = ByteReader(value)
+        let number = try reader.uint64()
+        if let level = FeatureLevel(rawValue: number) {
+            self = level
+            return
+        }
+        guard number > Self.supported.rawValue else { throw CodecError(.invalid, at: 0, "there is no feature level \(number)") }
+        let name = try reader.bytes(reader.remaining).array
+        let isReadable = (1...Self.maxReleaseBytes).contains(name.count) && name.allSatisfy { (0x21...0x7e).contains($0) }
+        let release = isReadable ? "release \(String(decoding: name, as: UTF8.self)) or newer" : "a newer release"
+        throw CodecError(
+            .unsupported, at: 0,
+            "the cluster uses feature level \(number), which needs \(release) of Kingbus; this is \(kingbusVersion), with level \(Self.supported.rawValue)"
+        )
+    }
+}
+
+extension ClusterSettings {
+    /// A part of the settings that builds of level 1 do not know.
+    public struct Addition: Sendable {
+        /// Its name in an error, as the subject of a sentence in the singular: "a second password of a user".
+        public var name: String
+        /// The lowest level at which it may be set.
+        public var level: FeatureLevel
+        public var isSet: @Sendable (ClusterSettings) -> Bool
+
+        public init(_ name: String, _ level: FeatureLevel, isSet: @escaping @Sendable (ClusterSettings) -> Bool) {
+            self.name = name
+            self.level = level
+            self.isSet = isSet
+        }
+    }
+
+    /// Every field of the settings above 11, and every later field of their users, consumers and upstream.
+    public static let additions = [
+        Addition("what is known about the upstream's servers", .two) { settings in
+            !settings.upstream.facts.isEmpty || settings.upstream.factsEpoch > 0 || !settings.upstream.blocks.isEmpty
+        },
+        // Older builds refuse such a URL when they are to pull from it.
+        Addition("compression in an upstream's URL", .two) { $0.upstream.hasURL { $0.compression != nil } },
+        Addition("a client certificate in an upstream's URL", .two) { $0.upstream.hasURL { $0.sslCertificate != nil } },
+        Addition("an old password that still works", .three) { $0.users.contains { $0.oldPassword != nil } },
+        Addition("a registered MySQL server", .four) { $0.failover != FailoverSettings() },
+        Addition("a user that gets table definitions", .five) { $0.users.contains(where: \.getsDefinitions) },
+        Addition("a setting of failover", .five) { $0.failover.policy != FailoverPolicy() },
+        Addition("maintenance", .five) { !$0.failover.maintenance.isEmpty },
+        Addition("a zone", .five) { $0.failover.servers.contains { !$0.zone.isEmpty } },
+        Addition("the list of scheduled events", .five) { $0.failover.scheduledEvents != ScheduledEvents() },
+        Addition("this cause of a failover", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
+        Addition("the history", .five) { $0.history != History() },
+        Addition("an archive", .five) { $0.archive != nil },
+    ]
+
+    /// Something is set that some members cannot read.
+    public struct LevelError: Error, Hashable, Sendable, CustomStringConvertible {
+        /// ``Addition/name`` of the part that is set.
+        public var name: String
+        /// The level that it needs.
+        public var level: FeatureLevel
+
+        public var description: String { "\(name) needs all members to run \(level.release) or newer" }
+    }
+
+    /// Checks that everything that is set may be written at the settings' own level.
+    public func checkLevel(_ additions: [Addition] = Self.additions) throws(LevelError) {
+        for addition in additions where addition.level > featureLevel && addition.isSet(self) {
+            throw LevelError(name: addition.name, level: addition.level)
+        }
+    }
+}
+
+extension UpstreamSettings {
+    fileprivate func hasURL(where condition: (MySQLURL) -> Bool) -> Bool {
+        urls.contains { (try? MySQLURL(parsing: $0)).map(condition) ?? false }
+    }
+}

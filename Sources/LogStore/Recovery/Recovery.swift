@@ -1,0 +1,265 @@
+import LogFormat
+
+/// Reads what a data directory holds and decides which part of it is the log. Only ``carryOut()`` changes anything.
+struct Recovery {
+    private static let rewriteBytes = 1 << 20
+
+    let directory: DataDirectory
+    let fileSystem: any FileSystem
+    /// How the segment files are opened.
+    private let mode: FileMode
+    private var hardState: StoredHardState
+
+    /// Segments to keep. The last one's file may be longer than its entries.
+    private var kept: [SegmentBeginning] = []
+    private var tail: TailScan?
+    private var durableMark: UInt64
+    /// A last file that a crash left incomplete.
+    private var removed: (index: UInt64, path: String, error: LogError)?
+    /// Files that the log gave up when it began again from a snapshot, or the snapshot's file if a crash left it incomplete.
+    private var givenUp: [String] = []
+    private var cutOff: LogError?
+
+    /// - Parameters:
+    ///   - mode: ``FileMode/read`` if nothing is to be carried out.
+    ///   - verified: the state after an entry up to which the caller has checked the log, so that it is not read again.
+    /// - Throws: ``LogError``: `corruption` or `unsupported` if nothing may be changed; others if a file cannot be read.
+    init(
+        directory: DataDirectory, fileSystem: any FileSystem, hardState: StoredHardState, mode: FileMode = .readWrite,
+        after verified: LogState? = nil
+    ) throws(LogError) {
+        self.directory = directory
+        self.fileSystem = fileSystem
+        self.hardState = hardState
+        self.mode = mode
+        durableMark = hardState.durable
+        try readBeginnings()
+        try checkSequence()
+        try scanTail(after: verified)
+    }
+
+    // MARK: - Reading
+
+    private mutating func readBeginnings() throws(LogError) {
+        var indexes: [UInt64] = []
+        for name in try fileSystem.list(directory.segments) {
+            if let index = DataDirectory.segmentIndex(fileName: name) { indexes.append(index) }
+        }
+        indexes.sort()
+        try leaveOutGivenUp(&indexes)
+        // A file is made once all entries before it are durable.
+        if let last = indexes.last { durableMark = max(durableMark, last &- 1) }
+        for (number, index) in indexes.enumerated() {
+            let path = directory.segment(index)
+            do throws(SegmentFailure) {
+                let beginning = try SegmentBeginning(opening: path, firstIndex: index, fileSystem, mode: mode)
+                durableMark = max(durableMark, beginning.durableMark)
+                kept.append(beginning)
+            } catch {
+                try check(error, path, index, isLast: number == indexes.count - 1)
+            }
+        }
+    }
+
+    /// Leaves out files that are not part of the log any more.
+    ///
+    /// A log that begins again from a snapshot writes the new first file before it removes the old ones. A crash leaves both. The new one
+    /// counts if it is whole. Purged files that a reader still held may also be there.
+    private mutating func leaveOutGivenUp(_ indexes: inout [UInt64]) throws(LogError) {
+        let next = hardState.nextBeginning
+        hardState.nextBeginning = 0
+        if next > 0, indexes.last == next {
+            if try isWhole(next) {
+                hardState.beginning = next
+            } else {
+                givenUp = [directory.segment(indexes.removeLast())]
+            }
+        }
+        guard let place = indexes.firstIndex(where: { $0 >= hardState.beginning }) else { return }
+        givenUp += indexes[..<place].map(directory.segment)
+        indexes.removeFirst(place)
+    }
+
+    /// Whether a file has an intact segment entry.
+    private func isWhole(_ index: UInt64) throws(LogError) -> Bool {
+        do throws(SegmentFailure) {
+            _ = try SegmentBeginning(opening: directory.segment(index), firstIndex: index, fileSystem, mode: mode)
+            return true
+        } catch {
+            guard error.flaw == .damage else { throw error.error }
+            return false
+        }
+    }
+
+    private mutating func check(_ failure: SegmentFailure, _ path: String, _ index: UInt64, isLast: Bool) throws(LogError) {
+        guard let flaw = failure.flaw else { throw failure.error }
+        if isLast, flaw == .damage {
+            let file = try fileSystem.open(path, .read)
+            durableMark = max(
+                durableMark, try Self.highestMark(in: file, from: 0, after: index &- 1, serverID: nil, byteCount: try file.size()))
+        }
+        let place = isLast ? RecoveryPlace.beginningOfLastFile : .earlierFile
+        if try decide(flaw, place, expecting: index, failure.error) == .removeFile { removed = (index, path, failure.error) }
+    }
+
+    /// The highest durable mark of the entries after damage; 0 if there is none.
+    private static func highestMark(
+        in file: any File, from offset: UInt64, after index: UInt64, serverID: UInt32?, byteCount: UInt64
+    ) throws(LogError) -> UInt64 {
+        var entries = EntryScan(damaged: file, from: offset, after: index, serverID: serverID, byteCount: byteCount)
+        var mark: UInt64 = 0
+        while let entry = try entries.next() { mark = max(mark, entry.durableMark ?? 0) }
+        return mark
+    }
+
+    /// Decides, and throws if the decision is to refuse.
+    private func decide(
+        _ flaw: SegmentFlaw.Kind?, _ place: RecoveryPlace, expecting index: UInt64, _ error: @autoclosure () -> LogError
+    ) throws(LogError) -> RecoveryDecision {
+        let decision = RecoveryDecision(flaw, in: place, isDurable: index <= durableMark)
+        switch decision {
+        case .keep, .cutOff, .removeFile: return decision
+        case .refuseCorruption:
+            let error = error()
+            throw .corruption(file: error.file, offset: error.offset, index: error.index ?? index, error.reason)
+        case .refuseNewerVersion:
+            var error = error()
+            error.code = .unsupported
+            error.hint = "start the version that wrote it, or a newer one"
+            throw error
+        }
+    }
+
+    // MARK: - The sequence of files
+
+    private func checkSequence() throws(LogError) {
+        guard let first = kept.first else {
+            if let removed, removed.index > 1 {
+                throw .corruption(file: removed.path, index: removed.index - 1, "the files before this one are gone")
+            }
+            guard durableMark == 0 else {
+                throw .corruption(file: directory.segments, index: durableMark, "the log is gone: entries up to this one were durable")
+            }
+            return
+        }
+        for (earlier, later) in zip(kept, kept.dropFirst()) {
+            let extent = later.segment.startState.segment
+            guard extent.firstIndex == earlier.header.index else {
+                throw .corruption(
+                    file: directory.segment(extent.firstIndex), index: extent.firstIndex, "the file is gone, but later ones are there")
+            }
+            guard extent.byteCount == earlier.fileBytes else {
+                throw .corruption(
+                    file: earlier.segment.path, offset: min(extent.byteCount, earlier.fileBytes),
+                    "the file has \(earlier.fileBytes) bytes and was left at \(extent.byteCount)")
+            }
+            guard later.segment.startState.clusterID == first.segment.startState.clusterID else {
+                throw .corruption(file: later.segment.path, index: later.header.index, "the file belongs to another cluster")
+            }
+        }
+    }
+
+    // MARK: - The tail
+
+    private mutating func scanTail(after verified: LogState?) throws(LogError) {
+        guard let last = kept.last else { return }
+        var tail = try TailScan(last, durableMark: durableMark, after: verified)
+        if tail.flaw == .damage {
+            let mark = try Self.highestMark(
+                in: last.segment.file, from: tail.endOffset, after: tail.state.index, serverID: tail.state.serverID,
+                byteCount: last.fileBytes)
+            tail.raise(durableMark: mark)
+        }
+        durableMark = tail.durableMark
+        let missing = LogError(
+            .corruption, file: last.segment.path, offset: tail.endOffset, index: tail.state.index + 1,
+            "the file ends, and entries up to \(durableMark) were durable")
+        let decision = try decide(tail.flaw, .entriesOfLastFile, expecting: tail.state.index + 1, tail.error ?? missing)
+        if let removed, tail.state.index != removed.index - 1 {
+            throw .corruption(file: last.segment.path, index: tail.state.index, "the entries reach beyond the beginning of the next file")
+        }
+        if decision == .cutOff { cutOff = tail.error }
+        if let first = kept.first, first.header.index > max(1, tail.state.purgeFloor, hardState.beginning) {
+            throw .corruption(
+                file: directory.segments, index: first.header.index - 1, "the files before this entry are gone, but were not purged")
+        }
+        self.tail = tail
+    }
+
+    // MARK: - Acting
+
+    /// Removes the incomplete end that a crash left, and makes the rest durable. After a process was killed, names, lengths and bytes may be in
+    /// memory only, and a power failure would lose them.
+    func carryOut() throws(LogError) {
+        if let removed { try fileSystem.unlink(removed.path) }
+        try fileSystem.syncDirectory(directory.segments)
+        try settleTail()
+        // The files that replaced these are durable only now.
+        for path in givenUp { try fileSystem.unlink(path) }
+        if !givenUp.isEmpty { try fileSystem.syncDirectory(directory.segments) }
+    }
+
+    private func settleTail() throws(LogError) {
+        guard let last = kept.last, let tail else { return }
+        let file = last.segment.file
+        if tail.endOffset < last.fileBytes { try file.truncate(to: tail.endOffset) }
+        if let offset = tail.unmarkedOffset { try rewrite(file, from: offset, to: tail.endOffset) }
+        try file.syncWithMetadata()
+        last.segment.setByteCount(tail.endOffset)
+    }
+
+    /// Reads bytes and writes them again. After a failed sync they may be in memory only, although the system considers them written.
+    private func rewrite(_ file: any File, from start: UInt64, to end: UInt64) throws(LogError) {
+        var offset = start
+        while offset < end {
+            let bytes = try file.bytes(at: offset, count: Int(min(end - offset, UInt64(Self.rewriteBytes))))
+            guard !bytes.isEmpty else { throw LogError(.io, file: file.path, offset: offset, "the file became shorter while it was read") }
+            try file.writeFully(bytes, at: offset)
+            offset += UInt64(bytes.count)
+        }
+    }
+
+    // MARK: - Results
+
+    var segments: [Segment] { kept.map(\.segment) }
+
+    func recovered(_ identity: MemberIdentity) throws(LogError) -> RecoveredLog {
+        let lastIndex = tail?.state.index ?? 0
+        // Purged entries were committed, even if this node never learnt it.
+        let purged = (kept.first?.header.index ?? 1) - 1
+        let commitIndex = min(max(hardState.commit, tail?.commitIndex ?? 0, purged), lastIndex)
+        var hardState = hardState
+        hardState.durable = lastIndex
+        hardState.commit = commitIndex
+        return RecoveredLog(
+            identity: identity, hardState: hardState, state: tail?.state, committedState: try committedState(commitIndex),
+            firstIndex: kept.first?.header.index ?? 1, lastIndex: lastIndex, termRuns: termRuns, commitIndex: commitIndex,
+            cutOff: (cutOff ?? removed?.error)?.description)
+    }
+
+    private var termRuns: [TermRun] {
+        guard let first = kept.first?.segment.startState, let tail else { return [] }
+        var runs = first.termRunsBefore
+        let extents = kept.dropFirst().map(\.segment.startState.segment) + [tail.state.segment]
+        for run in extents.flatMap(\.termRuns) where run.term != runs.last?.term { runs.append(run) }
+        return runs
+    }
+
+    /// See ``RecoveredLog/committedState``.
+    private func committedState(_ commitIndex: UInt64) throws(LogError) -> LogState? {
+        guard let tail, let last = kept.last, commitIndex > 0 else { return nil }
+        if commitIndex == tail.state.index { return tail.state }
+        guard let checkpoint = tail.checkpoints.last(where: { $0.index <= commitIndex }) else {
+            return kept.last { $0.header.index <= commitIndex }?.state
+        }
+        var entries = VerifiedEntries(last.segment.file, SegmentVerifier(resumingAfter: checkpoint))
+        do throws(SegmentFailure) {
+            while entries.verifier.state?.index ?? commitIndex < commitIndex, try entries.next() {}
+        } catch {
+            guard error.flaw != nil else { throw error.error }
+            throw LogError(
+                .io, file: last.segment.path, offset: error.error.offset, "an entry that was intact is damaged: \(error.error.reason)")
+        }
+        return entries.verifier.state
+    }
+}

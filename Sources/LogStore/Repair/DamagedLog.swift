@@ -1,0 +1,98 @@
+import LogFormat
+
+/// A data directory whose log cannot be opened: its member, and the file that another member could replace.
+///
+/// It holds the directory's lock until it is released. After a file was replaced, ``Log/open(directory:fileSystem:options:)`` shows whether
+/// there is more damage.
+package final class DamagedLog: Sendable {
+    package let identity: MemberIdentity
+    /// The highest commit index that this directory knows: from the hard state, and from the entries of the newest file with a sound
+    /// beginning.
+    package let commitIndex: UInt64
+    /// The state after the newest sound segment entry. It has the members, as this node last knew them for certain.
+    package let state: LogState
+    /// The last settings in the newest sound segment, committed or not.
+    package let settings: ClusterSettings
+    /// The required contents of a closed segment's file that is missing, truncated, or damaged at its beginning. Nil if there is no such
+    /// file: other damage cannot be repaired from other members.
+    package let contents: ClosedSegment?
+    /// The other segments, if their files have a sound beginning: other members may need them.
+    package let catalog: SegmentCatalog
+
+    private let place: DataDirectory
+    private let fileSystem: any FileSystem
+    private let lock: any File
+
+    /// - Returns: nil if no segment has a sound beginning.
+    package init?(directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError) {
+        place = DataDirectory(path: directory)
+        self.fileSystem = fileSystem
+        lock = try fileSystem.lock(place.lock)
+        identity = try MemberIdentity(opening: place.identity, fileSystem)
+        let hardState = try HardStateFile(opening: place.hardState, fileSystem, mode: .read).current
+        var files = try fileSystem.list(place.segments).compactMap(DataDirectory.segmentIndex(fileName:)).sorted()
+        guard let newest = Self.newestSound(files, place, fileSystem) else { return nil }
+        let tail = try TailScan(newest, durableMark: 0)
+        commitIndex = max(hardState.commit, tail.commitIndex)
+        let beginning = newest.header.index == hardState.nextBeginning ? newest.header.index : hardState.beginning
+        // Files of a log that was given up for a new one.
+        if files.contains(where: { $0 >= beginning }) { files.removeAll { $0 < beginning } }
+        var sound = [newest]
+        var damaged: ClosedSegment?
+        while damaged == nil, let next = sound.last, next.header.index > max(1, beginning) {
+            let contents = ClosedSegment(before: next.segment.startState)
+            if let earlier = Self.sound(contents, next, place, fileSystem) {
+                sound.append(earlier)
+            } else if files.first == next.header.index, next.header.index <= tail.state.purgeFloor {
+                break
+            } else {
+                damaged = contents
+            }
+        }
+        contents = damaged
+        state = newest.state
+        settings = tail.state.settings
+        for index in files.reversed() where index >= beginning && index < damaged?.firstIndex ?? 0 {
+            if let earlier = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, fileSystem) { sound.append(earlier) }
+        }
+        catalog = SegmentCatalog(sound.reversed().map(\.segment))
+    }
+
+    /// The file that `next` follows, unless recovery finds something wrong with it.
+    private static func sound(
+        _ contents: ClosedSegment, _ next: SegmentBeginning, _ place: DataDirectory, _ fileSystem: any FileSystem
+    ) -> SegmentBeginning? {
+        let path = place.segment(contents.firstIndex)
+        guard let found = try? SegmentBeginning(opening: path, firstIndex: contents.firstIndex, fileSystem),
+            found.fileBytes == contents.byteCount, found.state.clusterID == next.state.clusterID
+        else { return nil }
+        return found
+    }
+
+    /// The newest segment with a sound beginning. A crash may have left the last file incomplete.
+    private static func newestSound(_ files: [UInt64], _ place: DataDirectory, _ fileSystem: any FileSystem) -> SegmentBeginning? {
+        for index in files.reversed() {
+            if let beginning = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, fileSystem) { return beginning }
+        }
+        return nil
+    }
+
+    /// Begins or continues to replace the file.
+    package func incomingSegment(_ contents: ClosedSegment) throws(LogError) -> IncomingSegment {
+        try IncomingSegment(contents, in: place, fileSystem)
+    }
+
+    /// From the next start on, the log begins after this closed segment, because the cluster has purged it.
+    package func leaveOut(_ contents: ClosedSegment) throws(LogError) {
+        var file = try HardStateFile(opening: place.hardState, fileSystem)
+        var state = file.current
+        state.beginning = contents.lastIndex + 1
+        try file.write(state)
+    }
+
+    /// Puts a verified file in its place.
+    package func install(_ incoming: IncomingSegment) throws(LogError) {
+        try incoming.sync()
+        try incoming.moveIntoPlace()
+    }
+}

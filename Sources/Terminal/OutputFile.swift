@@ -1,0 +1,107 @@
+import Glibc
+
+/// The output of a tool: stdout, or a file that gets its name when it is complete.
+///
+///     var file = try OutputFile(path: path, mode: OutputFile.mode(replacing: path, inputs: inputs))
+///     try file.write(bytes)
+///     try file.finish()
+package struct OutputFile: ~Copyable {
+    private let descriptor: Int32
+    /// The path on the command line; nil for stdout.
+    private let path: String?
+    private let temporaryPath: String
+    /// Bytes that were written.
+    package private(set) var count: UInt64 = 0
+
+    /// - Parameters:
+    ///   - path: An ordinary file. If it exists, it is replaced by ``finish()``. Nil for stdout.
+    ///   - mode: Its permissions, without those that the umask removes; see ``mode(replacing:inputs:)``.
+    package init(path: String?, mode: mode_t = 0o666) throws(ToolError) {
+        self.path = path
+        // In the same folder, so that it can be renamed, and with a name that no other process uses. The process id may be the same in another
+        // container, or after a crash that has left the file.
+        temporaryPath = path.map { "\($0).\(String(UInt64.random(in: 0...UInt64.max), radix: 36)).tmp" } ?? ""
+        guard let path else {
+            descriptor = STDOUT_FILENO
+            return
+        }
+        UnfinishedFile.remember(temporaryPath)
+        descriptor = open(temporaryPath, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
+        guard descriptor >= 0 else {
+            let error = Self.systemError("cannot be created", path)
+            UnfinishedFile.forget()
+            throw error
+        }
+    }
+
+    /// For a descriptor that the caller has opened, and closes.
+    package init(descriptor: Int32) {
+        self.descriptor = descriptor
+        path = nil
+        temporaryPath = ""
+    }
+
+    /// The permissions for a file that replaces the one at `path`, if there is one.
+    ///
+    /// - Throws: ``ToolError`` if that file is one of the inputs, which are still to be read, or is not an ordinary file.
+    package static func mode(replacing path: String?, inputs: [String]) throws(ToolError) -> mode_t {
+        guard let path, let old = status(path) else { return 0o666 }
+        guard old.st_mode & S_IFMT == S_IFREG else {
+            throw ToolError(.failure, file: path, "it is not an ordinary file", hint: "leave out the file, and redirect stdout there")
+        }
+        guard !inputs.compactMap(status).contains(where: { $0.st_dev == old.st_dev && $0.st_ino == old.st_ino }) else {
+            throw ToolError(.failure, file: path, "it is an input", hint: "name another file")
+        }
+        return old.st_mode & 0o777
+    }
+
+    private static func status(_ path: String) -> stat? {
+        var status = stat()
+        return stat(path, &status) == 0 ? status : nil
+    }
+
+    deinit {
+        guard path != nil else { return }
+        close(descriptor)
+        unlink(temporaryPath)
+        UnfinishedFile.forget()
+    }
+
+    package mutating func write(_ bytes: RawSpan) throws(ToolError) {
+        var written = 0
+        while written < bytes.byteCount {
+            let result = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress?.advanced(by: written), $0.count - written) }
+            if result >= 0 {
+                written += result
+            } else if errno == EPIPE {
+                throw ToolError(.outputClosed, file: path ?? "stdout", "the reader of the output has closed it")
+            } else if errno != EINTR {
+                throw Self.systemError("cannot be written", path ?? "stdout")
+            }
+        }
+        count += UInt64(written)
+    }
+
+    /// Syncs the file to disk, and gives it its name.
+    package mutating func finish() throws(ToolError) {
+        guard let path else { return }
+        guard fsync(descriptor) == 0, rename(temporaryPath, path) == 0 else { throw Self.systemError("cannot be written", path) }
+        // The file is complete. Some folders can be written but not read, and some file systems cannot sync folders.
+        _ = Self.syncFolder(of: path)
+    }
+
+    /// Syncs the folder of a file. Until then, a failure of the machine can undo the creation or renaming of the file.
+    ///
+    /// - Returns: false if this fails; `errno` has the reason.
+    package static func syncFolder(of path: String) -> Bool {
+        let folder = path.lastIndex(of: "/").map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
+        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard descriptor >= 0 else { return false }
+        defer { close(descriptor) }
+        return fsync(descriptor) == 0
+    }
+
+    private static func systemError(_ what: String, _ path: String) -> ToolError {
+        ToolError(.failure, file: path, "\(what): \(String(cString: strerror(errno)))")
+    }
+}
