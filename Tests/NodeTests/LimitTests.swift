@@ -88,7 +88,7 @@ import Testing
             "transaction": [],
             "levels of a JSON value": ["Common/Rows/JSONB maxDepth"],
             "levels of parentheses in `--where`": ["\(sql) maxNesting"],
-            "file of `--schema`": ["BinlogInput/SchemaStore maxFileBytes"],
+            "file of `--schema`": ["BinlogInput/Schema/SchemaStore maxFileBytes"],
             "`~/.config/kingbus/ctl.yaml`": ["kingbus-ctl/Client/ConfigurationFile maxBytes"],
             "other options, and lists of them": [],
         ]

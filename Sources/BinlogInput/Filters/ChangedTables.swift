@@ -32,11 +32,3 @@ package enum ChangedTables {
         }
     }
 }
-
-extension SchemaStore {
-    /// Whether the schema shows that a name is not a view, and has no triggers. A server lists views like tables, but without a primary key.
-    package func hasTableWithoutTriggers(database: String, table name: String) -> Bool {
-        guard let found = table(Name(database: database, table: name)) else { return false }
-        return !found.primaryKey.isEmpty && found.triggers == []
-    }
-}

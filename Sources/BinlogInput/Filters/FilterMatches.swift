@@ -139,14 +139,18 @@ package final class FilterMatches: Sendable {
 
     /// A selecting pattern that matches no table with row changes, and none that exists or has existed; nil if there is none. A pattern with a wildcard
     /// may be meant to match nothing at times.
-    package func misspeltSelection(in filter: RowFilter, _ schema: SchemaStore) -> (option: String, pattern: String)? {
+    ///
+    /// - Parameter hasTable: whether the schema has a table for which a condition holds.
+    package func misspeltSelection(
+        in filter: RowFilter, hasTable: ((_ database: String, _ table: String) -> Bool) -> Bool
+    ) -> (option: String, pattern: String)? {
         let (databases, tables) = seen.withLock { ($0.fittingDatabases, $0.fittingTables) }
         func isName(_ text: String) -> Bool { !text.contains { $0 == "*" || $0 == "?" } }
         for pattern in filter.databases where !databases.contains(pattern) && isName(pattern.text) {
-            if !schema.hasTable(where: { database, _ in pattern.matches(database.utf8) }) { return ("--database", pattern.text) }
+            if !hasTable({ database, _ in pattern.matches(database.utf8) }) { return ("--database", pattern.text) }
         }
         for pattern in filter.tables where !tables.contains(pattern) && isName(pattern.text) {
-            if !schema.hasTable(where: pattern.matches(database:table:)) { return ("--table", pattern.text) }
+            if !hasTable(pattern.matches(database:table:)) { return ("--table", pattern.text) }
         }
         return nil
     }

@@ -1,7 +1,17 @@
 /// A table's name with its database's.
-struct TableName: Hashable, Sendable {
-    var database: String
-    var table: String
+package struct TableName: Hashable, Comparable, Sendable {
+    package var database: String
+    package var table: String
+
+    package init(database: String, table: String) {
+        self.database = database
+        self.table = table
+    }
+
+    /// For messages, and for SQL.
+    package var quoted: String { "`\(database.replacing("`", with: "``"))`.`\(table.replacing("`", with: "``"))`" }
+
+    package static func < (left: TableName, right: TableName) -> Bool { (left.database, left.table) < (right.database, right.table) }
 
     /// The same names in lowercase, for servers that ignore the letter case of table names.
     var folded: TableName { TableName(database: database.lowercased(), table: table.lowercased()) }

@@ -33,16 +33,6 @@ extension RowsEvent.Action {
     }
 }
 
-struct TableName: Hashable, Comparable {
-    var database: String
-    var table: String
-
-    /// For messages, and for SQL.
-    var quoted: String { "`\(database.replacing("`", with: "``"))`.`\(table.replacing("`", with: "``"))`" }
-
-    static func < (left: TableName, right: TableName) -> Bool { (left.database, left.table) < (right.database, right.table) }
-}
-
 /// Collects a ``Survey`` from the changes.
 struct SurveyOutput: ReversedOutput, ~Copyable {
     private let survey: Survey

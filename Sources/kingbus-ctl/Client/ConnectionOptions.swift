@@ -81,6 +81,20 @@ extension ClusterAccess {
     }
 }
 
+extension ConnectionOptions {
+    /// The options with a value that all commands have.
+    static let commonNames = ["--admin", "--token-file", "--tls-ca", "--output", "-o", "--log-level"]
+
+    /// The number of arguments that the option at the beginning takes; nil if there is none that all commands have.
+    static func lengthOfOption(at arguments: ArraySlice<String>) -> Int? {
+        guard let first = arguments.first else { return nil }
+        if commonNames.contains(first) { return arguments.count > 1 ? 2 : nil }
+        if commonNames.contains(where: { first.hasPrefix($0 + "=") }) || first.hasPrefix("-o") { return 1 }
+        guard first == "--watch" || first.hasPrefix("--watch=") else { return nil }
+        return arguments.dropFirst().first.flatMap(WatchInterval.init(parsing:)) != nil ? 2 : 1
+    }
+}
+
 /// The variables of the process's environment. Tests set their own.
 struct Environment {
     /// Nil for those of the process.

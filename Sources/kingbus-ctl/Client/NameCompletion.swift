@@ -69,7 +69,7 @@ enum NameCompletion {
         var options: [String] = []
         var rest = words[...]
         while !rest.isEmpty {
-            let count = TypedCommand.lengthOfOption(at: rest) ?? 0
+            let count = ConnectionOptions.lengthOfOption(at: rest) ?? 0
             if count > 0, rest.first?.hasPrefix("--watch") == false { options += rest.prefix(count) }
             rest = rest.dropFirst(max(count, 1))
         }

@@ -111,23 +111,3 @@ struct WaitCommand: CtlCommand {
 }
 
 extension WaitCondition.Goal: ExpressibleByArgument {}
-
-/// A time to wait: `90`, `90s`, `500ms`, `5m`, `1h`.
-struct WaitTime: Hashable {
-    var duration: Duration
-
-    /// - Throws: an error for the parser of the command line.
-    init(typed text: String) throws {
-        guard let time = WaitTime(parsing: text) else { throw ValidationError("'\(text)' is not a time like 500ms, 30s, 5m, 1h") }
-        self = time
-    }
-
-    /// Nil for any other text.
-    init?(parsing text: String) {
-        let units: [(name: String, milliseconds: Int64)] = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000), ("", 1000)]
-        guard let unit = units.first(where: { text.hasSuffix($0.name) }), let number = UInt32(text.dropLast(unit.name.count)) else {
-            return nil
-        }
-        duration = .milliseconds(Int64(number) * unit.milliseconds)
-    }
-}

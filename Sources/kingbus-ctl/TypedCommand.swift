@@ -24,7 +24,7 @@ struct TypedCommand {
         var options: [String] = []
         var command: any ParsableCommand.Type = KingbusCtl.self
         while !command.configuration.subcommands.isEmpty, let first = rest.first {
-            if let count = Self.lengthOfOption(at: rest) {
+            if let count = ConnectionOptions.lengthOfOption(at: rest) {
                 options += rest.prefix(count)
                 rest = rest.dropFirst(count)
             } else if first.hasPrefix("-") || first == "help" {
@@ -65,17 +65,6 @@ struct TypedCommand {
 
     // MARK: - Options of all commands
 
-    private static let names = ["--admin", "--token-file", "--tls-ca", "--output", "-o", "--log-level"]
-
-    /// The number of arguments that the option at the beginning takes; nil if there is none that all commands have.
-    static func lengthOfOption(at arguments: ArraySlice<String>) -> Int? {
-        guard let first = arguments.first else { return nil }
-        if names.contains(first) { return arguments.count > 1 ? 2 : nil }
-        if names.contains(where: { first.hasPrefix($0 + "=") }) || first.hasPrefix("-o") { return 1 }
-        guard first == "--watch" || first.hasPrefix("--watch=") else { return nil }
-        return arguments.dropFirst().first.flatMap(WatchInterval.init(parsing:)) != nil ? 2 : 1
-    }
-
     /// The format for errors, which may also come from the parser.
     private static func format(_ typed: [String]) -> ConnectionOptions.OutputFormat {
         let options = Array(typed.prefix { $0 != "--" })
@@ -87,8 +76,8 @@ struct TypedCommand {
     /// Nil if the parser knows the option, or has to report it.
     private static func problem(withOption option: String) -> String? {
         let name = String(option.prefix { $0 != "=" })
-        if names.contains(name) { return "\(name) needs a value" }
-        let question = name == "--" ? "" : Similarity.question(name, among: names.filter { $0.hasPrefix("--") })
+        if ConnectionOptions.commonNames.contains(name) { return "\(name) needs a value" }
+        let question = name == "--" ? "" : Similarity.question(name, among: ConnectionOptions.commonNames.filter { $0.hasPrefix("--") })
         return question.isEmpty ? nil : "unknown option '\(name)'\(question)"
     }
 
