@@ -36,7 +36,7 @@ enum JSONBody {
 
     /// - Throws: 400 with a message that says what is wrong with the body.
     static func decode<Body: RequestParameters>(_: Body.Type, from bytes: ByteBuffer) throws(AdminError) -> Body {
-        let keys = Body.CodingKeys.allCases.map(\.stringValue)
+        let keys = Body.fields.map(\.key)
         guard bytes.readableBytes > 0 else {
             throw .badRequest("the body is empty", hint: "it must be a JSON object with \(list(keys))")
         }
@@ -75,18 +75,10 @@ private struct StrictBody<Body: RequestParameters>: Decodable {
     let body: Body
 
     init(from decoder: any Decoder) throws {
-        let found = try decoder.container(keyedBy: AnyKey.self).allKeys.map(\.stringValue)
-        let known = Body.CodingKeys.allCases.map(\.stringValue)
+        let found = try decoder.container(keyedBy: FieldKey.self).allKeys.map(\.stringValue)
+        let known = Body.fields.map(\.key)
         if let unknown = found.filter({ !known.contains($0) }).min() { throw UnknownKey(name: unknown) }
         body = try Body(from: decoder)
-    }
-
-    private struct AnyKey: CodingKey {
-        let stringValue: String
-        var intValue: Int? { nil }
-
-        init(stringValue: String) { self.stringValue = stringValue }
-        init?(intValue: Int) { nil }
     }
 }
 

@@ -1,40 +1,43 @@
 import ClusterAPI
-import FoundationEssentials
 
-/// The schemas of all bodies, derived from their types: a type decodes itself, and the decoder notes which keys and types it asks for.
+/// The schemas of all bodies, derived from the declarations of their fields.
 struct OpenAPISchemas {
     /// The schemas of objects, by name.
     private(set) var components: [String: JSONValue] = [:]
 
     /// The schema of a type. An object's is a reference to its component.
-    mutating func schema(of type: any Decodable.Type) -> JSONValue { read(type).schema }
-
-    /// Also returns a value of the type: the decoder has to give one to the object that contains it.
-    fileprivate mutating func read<Value: Decodable>(_ type: Value.Type) -> (schema: JSONValue, value: Value) {
-        let simple: (schema: JSONValue, example: String)? =
-            switch type {
-            case is Bool.Type: (["type": "boolean"], "false")
-            case is String.Type: (["type": "string"], "\"\"")
-            case is Double.Type: (["type": "number"], "0")
-            case is any BinaryInteger.Type, is WholeNumber.Type: (["type": "integer", "minimum": .number(0)], "0")
-            case is ByteAmount.Type: (Self.amount(pattern: Self.bytePattern), "0")
-            case is AgeAmount.Type: (Self.amount(pattern: Self.agePattern), "0")
-            case let word as any Word.Type: (["type": "string", "enum": .list(word.texts.map(JSONValue.string))], "\"\"")
-            case let list as any ListType.Type: (["type": "array", "items": schema(of: list.element)], "[]")
-            case let nullable as any NullableType.Type: (schema(of: nullable.wrapped).orNull, "null")
-            default: nil
-            }
-        do {
-            if let simple { return (simple.schema, try JSONDecoder().decode(type, from: Data(simple.example.utf8))) }
-            let notes = ObjectNotes(schemas: self)
-            let value = try Value(from: notes)
-            self = notes.schemas
-            let name = Self.name(of: type)
-            components[name] = notes.schema(of: name, isRequest: type is any RequestParameters.Type)
-            return (["$ref": .string("#/components/schemas/\(name)")], value)
-        } catch {
-            preconditionFailure("\(type) cannot be described: \(error)")
+    mutating func schema(of type: any Decodable.Type) -> JSONValue {
+        switch type {
+        case is Bool.Type: return ["type": "boolean"]
+        case is String.Type: return ["type": "string"]
+        case is Double.Type: return ["type": "number"]
+        case is any BinaryInteger.Type, is WholeNumber.Type: return ["type": "integer", "minimum": .number(0)]
+        case is ByteAmount.Type: return Self.amount(pattern: Self.bytePattern)
+        case is AgeAmount.Type: return Self.amount(pattern: Self.agePattern)
+        case let word as any Word.Type: return ["type": "string", "enum": .list(word.texts.map(JSONValue.string))]
+        case let list as any ListType.Type: return ["type": "array", "items": schema(of: list.element)]
+        case let limit as any LimitType.Type: return schema(of: limit.amount).orNull
+        case let object as any APIObject.Type:
+            let name = Self.name(of: object)
+            components[name] = component(object.fields, isRequest: object is any RequestParameters.Type)
+            return ["$ref": .string("#/components/schemas/\(name)")]
+        default: preconditionFailure("\(type) cannot be described")
         }
+    }
+
+    /// In a request optional keys may be left out or null, and unknown ones are refused.
+    private mutating func component(_ fields: [FieldDeclaration], isRequest: Bool) -> JSONValue {
+        var properties: [String: JSONValue] = [:]
+        for field in fields {
+            let value = schema(of: field.type).described(field.meaning)
+            properties[field.key] = field.isOptional && field.presence == .always ? value.orNull : value
+        }
+        let required = fields.filter { isRequest ? !$0.isOptional : $0.presence != .occasional }.map(\.key).sorted()
+        var members: [String: JSONValue] = [
+            "type": "object", "properties": .object(properties), "required": .list(required.map(JSONValue.string)),
+        ]
+        if isRequest { members["additionalProperties"] = false }
+        return .object(members)
     }
 
     /// `64MiB`, `1GB`, `512`. See `QuantityText.bytes`.
@@ -55,66 +58,6 @@ struct OpenAPISchemas {
     }
 }
 
-/// Notes which keys and types an object asks for while it decodes itself.
-private final class ObjectNotes: Decoder {
-    var schemas: OpenAPISchemas
-    var properties: [String: JSONValue] = [:]
-    var optional: Set<String> = []
-    let codingPath: [any CodingKey] = []
-    let userInfo: [CodingUserInfoKey: Any] = [:]
-
-    /// Keys of answers that the node sends only for some requests.
-    private static let occasional: Set = ["Failover.plan", "Status.archive"]
-
-    init(schemas: OpenAPISchemas) { self.schemas = schemas }
-
-    /// The node sends all other keys of an answer. In a request optional keys may be left out or null, and unknown ones are refused.
-    ///
-    /// - Parameter name: the object's name, for ``OpenAPIDescriptions``.
-    func schema(of name: String, isRequest: Bool) -> JSONValue {
-        for key in properties.keys { properties[key]?.describe(OpenAPIDescriptions.text(of: key, in: name)) }
-        let keys = properties.keys.filter { isRequest ? !optional.contains($0) : !Self.occasional.contains("\(name).\($0)") }
-        let required = JSONValue.list(keys.sorted().map(JSONValue.string))
-        guard isRequest else { return ["type": "object", "properties": .object(properties), "required": required] }
-        let nullable = properties.map { ($0, optional.contains($0) ? $1.orNull : $1) }
-        return [
-            "type": "object", "properties": .object(Dictionary(uniqueKeysWithValues: nullable)), "required": required,
-            "additionalProperties": false,
-        ]
-    }
-
-    func container<Key: CodingKey>(keyedBy: Key.Type) -> KeyedDecodingContainer<Key> { KeyedDecodingContainer(Keys(notes: self)) }
-    func unkeyedContainer() throws -> any UnkeyedDecodingContainer { throw NotAnObject() }
-    func singleValueContainer() throws -> any SingleValueDecodingContainer { throw NotAnObject() }
-
-    struct NotAnObject: Error {}
-
-    private struct Keys<Key: CodingKey>: KeyedDecodingContainerProtocol {
-        let notes: ObjectNotes
-        let codingPath: [any CodingKey] = []
-        let allKeys: [Key] = []
-
-        /// The decoder calls this only for optional values.
-        func contains(_ key: Key) -> Bool {
-            notes.optional.insert(key.stringValue)
-            return true
-        }
-
-        func decodeNil(forKey: Key) -> Bool { false }
-
-        func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) -> Value {
-            let (schema, value) = notes.schemas.read(type)
-            notes.properties[key.stringValue] = schema
-            return value
-        }
-
-        func nestedContainer<Nested>(keyedBy: Nested.Type, forKey: Key) throws -> KeyedDecodingContainer<Nested> { throw NotAnObject() }
-        func nestedUnkeyedContainer(forKey: Key) throws -> any UnkeyedDecodingContainer { throw NotAnObject() }
-        func superDecoder() throws -> any Decoder { throw NotAnObject() }
-        func superDecoder(forKey: Key) throws -> any Decoder { throw NotAnObject() }
-    }
-}
-
 extension Word {
     fileprivate static var texts: [String] { allCases.map(\.rawValue) }
 }
@@ -127,23 +70,19 @@ extension Array: ListType where Element: Decodable {
     static var element: any Decodable.Type { Element.self }
 }
 
-private protocol NullableType {
-    static var wrapped: any Decodable.Type { get }
+private protocol LimitType {
+    static var amount: any Decodable.Type { get }
 }
 
-extension Nullable: NullableType {
-    static var wrapped: any Decodable.Type { Value.self }
-}
-
-extension Limit: NullableType {
-    static var wrapped: any Decodable.Type { Amount.self }
+extension Limit: LimitType {
+    static var amount: any Decodable.Type { Amount.self }
 }
 
 extension JSONValue {
-    fileprivate mutating func describe(_ text: String?) {
-        guard case .object(var members) = self, let text else { return }
+    fileprivate func described(_ text: String) -> JSONValue {
+        guard case .object(var members) = self else { return self }
         members["description"] = .string(text)
-        self = .object(members)
+        return .object(members)
     }
 
     /// The schema of a value that may also be null.

@@ -1,5 +1,5 @@
 /// `GET /v1/archive`, and the answer to a change of the archive. It never has credentials or keys.
-package struct ArchiveAnswer: Codable, Hashable, Sendable {
+package struct ArchiveAnswer: APIObject {
     package struct State: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -30,75 +30,63 @@ package struct ArchiveAnswer: Codable, Hashable, Sendable {
         package static let allCases: [WhenFull] = [wait, purge]
     }
 
+    @Field("What the leader does with the archive. It is unknown if no leader has reported.")
     package var state: State
-    /// Why the state is not `writing`; nil if it is, or if the archive is off.
-    @Nullable package var reason: String?
-    /// Nil if the archive is off, as are all other optional values.
-    @Nullable package var url: String?
-    /// New transactions are uploaded after at most this many seconds.
-    @Nullable package var interval: UInt64?
-    /// Archived segments are deleted while the archive is larger than this; nil for no limit.
-    @Nullable package var retainBytes: UInt64?
-    /// Archived segments are deleted once their last event arrived more than this many seconds ago; nil for no limit.
-    @Nullable package var retainAge: UInt64?
-    @Nullable package var whenFull: WhenFull?
-    /// Whether the cluster has stored credentials. If not, each node uses those of its environment.
+    @Field("Why nothing is written. Null while objects are written, and if the archive is off.")
+    package var reason: String?
+    @Field("The archive's address. Null if it is off.")
+    package var url: String?
+    @Field("New transactions are uploaded after at most this many seconds.")
+    package var interval: UInt64?
+    @Field("The oldest segments are deleted while the archive is larger. Null for no limit.")
+    package var retainBytes: UInt64?
+    @Field("Segments are deleted this many seconds after their last event arrived. Null for no limit.")
+    package var retainAge: UInt64?
+    @Field("Whether segments that are not archived stay if a disk is nearly full, or are purged.")
+    package var whenFull: WhenFull?
+    @Field("Whether the cluster has stored credentials. If not, each node uses those of its environment.")
     package var hasCredentials: Bool = false
-    /// The number of keys that the cluster has. With none, objects are not encrypted.
+    @Field("The number of keys that the cluster has. With none, objects are not encrypted.")
     package var keys: UInt64 = 0
-    /// The timeline that new objects go to.
-    @Nullable package var timeline: String?
-    /// The time of the oldest archived transaction: RFC 3339, UTC. Nil if it is not known.
-    @Nullable package var oldestTime: String?
-    /// The number of archived closed segments, and the size of their objects.
+    @Field("The timeline that new objects go to.")
+    package var timeline: String?
+    @Field("The time of the oldest archived transaction: RFC 3339, UTC. Null if it is not known.")
+    package var oldestTime: String?
+    @Field("The number of archived closed segments.")
     package var segments: UInt64 = 0
+    @Field("The size of their objects.")
     package var bytes: UInt64 = 0
-    /// How long the oldest transaction that is not archived has waited; nil if it is not known.
-    @Nullable package var lagSeconds: Double?
-    /// The size of the part of the log that is not archived; nil if it is not known.
-    @Nullable package var pendingBytes: UInt64?
-    /// The transactions that the archive has without a hole; nil if they are not known.
-    @Nullable package var archivedGTIDSet: String?
-    /// The transactions before the archive's first segment.
-    @Nullable package var purgedGTIDSet: String?
+    @Field("How long the oldest transaction that is not archived has waited. Null if it is not known.")
+    package var lagSeconds: Double?
+    @Field("The size of the part of the log that is not archived. Null if it is not known.")
+    package var pendingBytes: UInt64?
+    @Field("The transactions that the archive has without a hole. Null if they are not known.")
+    package var archivedGTIDSet: String?
+    @Field("The transactions before the archive's first segment.")
+    package var purgedGTIDSet: String?
+    @Field("Whether each member can read the archive.")
     package var nodes: [ArchiveAccess] = []
 
-    package init(state: State) { self.state = state }
+    package init() {}
 
-    enum CodingKeys: String, CodingKey {
-        case state, reason, url, interval
-        case retainBytes = "retain_bytes"
-        case retainAge = "retain_age"
-        case whenFull = "when_full"
-        case hasCredentials = "has_credentials"
-        case keys, timeline
-        case oldestTime = "oldest_time"
-        case segments, bytes
-        case lagSeconds = "lag_seconds"
-        case pendingBytes = "pending_bytes"
-        case archivedGTIDSet = "archived_gtid_set"
-        case purgedGTIDSet = "purged_gtid_set"
-        case nodes
-    }
+    package init(state: State) { self.state = state }
 }
 
 /// Whether a member can read the archive.
-package struct ArchiveAccess: Codable, Hashable, Sendable {
+package struct ArchiveAccess: APIObject {
+    @Field("The member's name.")
     package var name: String
-    /// Nil if it is not known.
-    @Nullable package var reachesStore: Bool?
-    /// Why it does not, or why it is not known.
-    @Nullable package var reason: String?
+    @Field("Whether the member could read the archive when it last tried. Null if it is not known.")
+    package var reachesStore: Bool?
+    @Field("Why it could not, or why it is not known.")
+    package var reason: String?
+
+    package init() {}
 
     package init(name: String, reachesStore: Bool?, reason: String?) {
         self.name = name
         self.reachesStore = reachesStore
         self.reason = reason
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case name, reason
-        case reachesStore = "reaches_store"
     }
 }
 
@@ -115,70 +103,61 @@ package enum ArchiveRequest: Hashable, Sendable {
 
 /// The body of `PUT /v1/archive`. A setting that is left out stays as it is.
 package struct ArchiveChange: RequestParameters {
-    /// Required if the cluster has no archive yet.
+    @Field("s3://BUCKET/PREFIX with parameters, or file:///FOLDER. Required if there is no archive yet.")
     package var url: String?
-    /// These three replace the stored credentials together. An empty `accessKeyID` removes them.
+    @Field("Replaces the stored credentials, together with secret_access_key. An empty text removes them.")
     package var accessKeyID: String?
+    @Field("The secret of access_key_id. It is stored encrypted.")
     package var secretAccessKey: String?
+    @Field("The token of temporary credentials.")
     package var sessionToken: String?
-    /// Secret keys of age. The first one encrypts from now on. The cluster keeps its earlier keys to decrypt.
+    @Field("Secret keys of age. The first one encrypts from now on. Earlier keys are kept to decrypt.")
     package var keys: [String]?
+    @Field("How often new transactions are uploaded: seconds, or a text like 5s.")
     package var interval: AgeAmount?
+    @Field("The oldest segments are deleted while the archive is larger: bytes, or a text like 2TiB. Null for no limit.")
     package var retainBytes: Limit<ByteAmount>?
+    @Field("Segments are deleted this long after their last event arrived: seconds, or a text like 730d. Null for no limit.")
     package var retainAge: Limit<AgeAmount>?
+    @Field("Whether segments that are not archived stay if a disk is nearly full, or are purged.")
     package var whenFull: ArchiveAnswer.WhenFull?
-    /// Whether to begin again from the nodes' log, if the URL does not have the cluster's archive.
+    @Field("Whether to begin again from the nodes' log, if the URL does not have the cluster's archive.")
     package var new: Bool?
-    /// Whether an endpoint on another machine may be used without TLS.
+    @Field("Whether an endpoint on another machine may be used without TLS.")
     package var insecure: Bool?
 
-    package init(url: String? = nil) { self.url = url }
+    package init() {}
 
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case url
-        case accessKeyID = "access_key_id"
-        case secretAccessKey = "secret_access_key"
-        case sessionToken = "session_token"
-        case keys, interval
-        case retainBytes = "retain_bytes"
-        case retainAge = "retain_age"
-        case whenFull = "when_full"
-        case new, insecure
-    }
+    package init(url: String? = nil) { self.url = url }
 }
 
 /// The body of `POST /v1/archive/resume`.
 package struct ArchiveResumption: RequestParameters {
-    /// Whether to go on although the last timeline is missing, or another cluster writes to it.
+    @Field("Whether to go on although the last timeline is missing, or another cluster writes to it.")
     package var force: Bool?
 
-    package init(force: Bool) { self.force = force }
+    package init() {}
 
-    package enum CodingKeys: String, CodingKey, CaseIterable { case force }
+    package init(force: Bool) { self.force = force }
 }
 
 /// The body of `POST /v1/archive/purge`: one of the first three says which archived segments to delete.
 package struct ArchivePurgeRequest: RequestParameters {
-    /// Delete segments whose transactions are all in this GTID set.
+    @Field("Purge files whose transactions are all in this set.")
     package var toGTIDSet: String?
-    /// Delete segments while the archive is larger.
+    @Field("Delete the oldest segments while the archive is larger: bytes, or a text like 2TiB.")
     package var keepBytes: ByteAmount?
-    /// Delete segments whose last event arrived longer ago.
+    @Field("Purge files whose last event arrived longer ago: seconds, or a text like 7d.")
     package var keepAge: AgeAmount?
-    /// Whether to answer what would be deleted, and delete nothing.
+    @Field("Whether nothing is purged, and the answer says what would be.")
     package var dryRun: Bool?
+
+    package init() {}
 
     package init(toGTIDSet: String? = nil, keepBytes: ByteAmount? = nil, keepAge: AgeAmount? = nil, dryRun: Bool) {
         self.toGTIDSet = toGTIDSet
         self.keepBytes = keepBytes
         self.keepAge = keepAge
         self.dryRun = dryRun
-    }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case toGTIDSet = "to_gtid_set"
-        case keepBytes = "keep_bytes"
-        case keepAge = "keep_age"
-        case dryRun = "dry_run"
     }
 }

@@ -1,5 +1,5 @@
 /// `GET /v1/entries/{index}`: a committed entry in the log of the node that answers, without its events.
-package struct EntryAnswer: Codable, Hashable, Sendable {
+package struct EntryAnswer: APIObject {
     package struct Kind: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -14,12 +14,19 @@ package struct EntryAnswer: Codable, Hashable, Sendable {
         package static let allCases = [segment, noop, membership, settings, purge, events, abort]
     }
 
+    @Field("The entry's place in the log.")
     package var index: UInt64
+    @Field("The Raft term.")
     package var term: UInt64
+    @Field("What the entry contains.")
     package var kind: Kind
-    /// 32 hexadecimal digits. If two nodes have the same value here, their logs are equal up to this entry.
+    /// 32 hexadecimal digits.
+    @Field("A checksum of the log up to this entry. If it is equal on two nodes, their logs are equal up to here.")
     package var chain: String
+    @Field("A checksum of the entry's content.", key: "payload_crc32c")
     package var payloadChecksum: UInt32
+
+    package init() {}
 
     package init(index: UInt64, term: UInt64, kind: Kind, chain: String, payloadChecksum: UInt32) {
         self.index = index
@@ -27,10 +34,5 @@ package struct EntryAnswer: Codable, Hashable, Sendable {
         self.kind = kind
         self.chain = chain
         self.payloadChecksum = payloadChecksum
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case index, term, kind, chain
-        case payloadChecksum = "payload_crc32c"
     }
 }

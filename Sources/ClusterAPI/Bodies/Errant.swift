@@ -1,12 +1,15 @@
 /// `GET /v1/servers/{name}/errant`: the transactions that only one server has.
-package struct ErrantAnswer: Codable, Hashable, Sendable {
+package struct ErrantAnswer: APIObject {
+    @Field("The transactions that only the server has.")
     package var gtidSet: String
-    /// Those that change rows or definitions.
+    @Field("Those that change rows or definitions.")
     package var changingGTIDSet: String
-    /// Those that could not be read from the server's binary log. They may change anything.
+    @Field("Those that its binary log no longer has, or that were not read in time. They may change anything.")
     package var unreadGTIDSet: String
-    /// The first ones that were read.
+    @Field("The first 100 that were read.")
     package var transactions: [ErrantTransaction]
+
+    package init() {}
 
     package init(gtidSet: String, changingGTIDSet: String, unreadGTIDSet: String, transactions: [ErrantTransaction]) {
         self.gtidSet = gtidSet
@@ -14,22 +17,19 @@ package struct ErrantAnswer: Codable, Hashable, Sendable {
         self.unreadGTIDSet = unreadGTIDSet
         self.transactions = transactions
     }
-
-    enum CodingKeys: String, CodingKey {
-        case gtidSet = "gtid_set"
-        case changingGTIDSet = "changing_gtid_set"
-        case unreadGTIDSet = "unread_gtid_set"
-        case transactions
-    }
 }
 
-package struct ErrantTransaction: Codable, Hashable, Sendable {
+package struct ErrantTransaction: APIObject {
+    @Field("The transaction's GTID.")
     package var gtid: String
-    /// RFC 3339, UTC.
+    @Field("When the server wrote it: RFC 3339, UTC.")
     package var time: String
+    @Field("Whether it changes rows or definitions.")
     package var changesData: Bool
-    /// The kinds of its statements, and the tables whose rows it changes.
+    @Field("The kinds of its statements, and the tables whose rows it changes. It has no values.")
     package var summary: String
+
+    package init() {}
 
     package init(gtid: String, time: String, changesData: Bool, summary: String) {
         self.gtid = gtid
@@ -37,44 +37,34 @@ package struct ErrantTransaction: Codable, Hashable, Sendable {
         self.changesData = changesData
         self.summary = summary
     }
-
-    enum CodingKeys: String, CodingKey {
-        case gtid, time, summary
-        case changesData = "changes_data"
-    }
 }
 
 /// The body of `POST /v1/servers/{name}/errant`: commits empty transactions with the server's own GTIDs at the primary.
 package struct CoverRequest: RequestParameters {
-    /// Only these are covered, for example those that a person has looked at; nil for all.
+    @Field("Cover only these transactions. Without it, all that only the server has.")
     package var gtidSet: String?
-    /// Whether to cover also those that change data, or cannot be read.
+    @Field("Also cover transactions that change data or cannot be read. The server's data then differs.")
     package var force: Bool?
+
+    package init() {}
 
     package init(gtidSet: String? = nil, force: Bool? = nil) {
         self.gtidSet = gtidSet
         self.force = force
     }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case gtidSet = "gtid_set"
-        case force
-    }
 }
 
 /// The answer to `POST /v1/servers/{name}/errant`.
-package struct CoverAnswer: Codable, Hashable, Sendable {
+package struct CoverAnswer: APIObject {
+    @Field("The GTIDs that this request has given to empty transactions.")
     package var coveredGTIDSet: String
-    /// Those for which there was no time. The same request continues with them.
+    @Field("Those for which there was no time. Send the request again to continue.")
     package var remainingGTIDSet: String
+
+    package init() {}
 
     package init(coveredGTIDSet: String, remainingGTIDSet: String) {
         self.coveredGTIDSet = coveredGTIDSet
         self.remainingGTIDSet = remainingGTIDSet
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case coveredGTIDSet = "covered_gtid_set"
-        case remainingGTIDSet = "remaining_gtid_set"
     }
 }

@@ -1,5 +1,5 @@
 /// `GET /v1/primary`.
-package struct PrimaryAnswer: Codable, Hashable, Sendable {
+package struct PrimaryAnswer: APIObject {
     /// How far the last change of the primary has come.
     package struct Step: Word {
         package let rawValue: String
@@ -18,13 +18,16 @@ package struct PrimaryAnswer: Codable, Hashable, Sendable {
         package static let allCases = [open, leaving, closed, chosen, none]
     }
 
-    /// The server that clients write to; nil while there is none.
-    @Nullable package var server: String?
-    /// Its address, as `host:port`.
-    @Nullable package var address: String?
-    /// Increases each time that a primary is closed; 0 if no server is registered.
+    @Field("The server's name. Null while no server is the primary.")
+    package var server: String?
+    @Field("The reader's address.")
+    package var address: String?
+    @Field("Increases each time that the primary is replaced.")
     package var epoch: UInt64
+    @Field("How far the last change of the primary has come; open if it is complete.")
     package var step: Step
+
+    package init() {}
 
     package init(server: String?, address: String?, epoch: UInt64, step: Step) {
         self.server = server
@@ -36,49 +39,51 @@ package struct PrimaryAnswer: Codable, Hashable, Sendable {
 
 /// The body of `POST /v1/failover`: asks for another primary.
 package struct FailoverRequest: RequestParameters {
-    /// The next primary; nil for the best server.
+    @Field("The next primary. Without it, the best one is chosen.")
     package var to: String?
-    /// Whether to replace the primary without making it read-only first, even if it still answers.
+    @Field("Replace a primary that still answers at once, without waiting for its last transactions.")
     package var force: Bool?
-    /// The epoch of the primary to replace; nil for any.
+    @Field("The epoch of the primary to replace. If there is another one already, nothing is changed.")
     package var epoch: WholeNumber?
-    /// Whether nothing is changed, and the answer says what would happen.
+    @Field("Whether nothing is changed, and the answer has a plan.")
     package var dryRun: Bool?
+
+    package init() {}
 
     package init(to: String? = nil, force: Bool? = nil, epoch: UInt64? = nil) {
         self.to = to
         self.force = force
         self.epoch = epoch.map(WholeNumber.init)
     }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case to, force, epoch
-        case dryRun = "dry_run"
-    }
 }
 
 /// The answer to `POST /v1/failover`. The change has begun, and can still be given up.
-package struct FailoverAnswer: Codable, Hashable, Sendable {
-    /// The epoch of the primary that is being replaced. `GET /v1/primary?after=EPOCH` waits for the next one.
+package struct FailoverAnswer: APIObject {
+    /// It is that of the primary that is being replaced. `GET /v1/primary?after=EPOCH` waits for the next one.
+    @Field("Increases each time that the primary is replaced.")
     package var epoch: UInt64
-    /// Only after a dry run.
+    @Field("Only after a dry run: what the request would do.", .occasional)
     package var plan: FailoverPlan?
+
+    package init() {}
 
     package init(epoch: UInt64) { self.epoch = epoch }
 }
 
 /// What a request for another primary would do now.
-package struct FailoverPlan: Codable, Hashable, Sendable {
-    /// The server that would become the primary; nil if the request would be refused.
-    @Nullable package var next: String?
-    /// Why it would be refused.
-    @Nullable package var refusal: String?
-    /// All servers but the primary, ordered by name.
+package struct FailoverPlan: APIObject {
+    @Field("The server that would become the next primary. Null if none would.")
+    package var next: String?
+    @Field("Why the primary would stay. Otherwise null.")
+    package var refusal: String?
+    @Field("All servers but the primary, ordered by name.")
     package var servers: [ServerChoice]
-    /// Writes at the primary that have lasted a second or more, the oldest first. They delay a planned change, or fail in it.
+    @Field("The 20 oldest writes at the primary that have lasted a second or more. They would delay the change, or fail in it.")
     package var writes: [LongWrite]
-    /// Why commits can be lost in the change, or why ``writes`` may be incomplete.
-    @Nullable package var warning: String?
+    @Field("Why commits can be lost in the change, or why the list of writes may be incomplete.")
+    package var warning: String?
+
+    package init() {}
 
     package init(next: String?, refusal: String?, servers: [ServerChoice], writes: [LongWrite] = [], warning: String? = nil) {
         self.next = next
@@ -90,9 +95,13 @@ package struct FailoverPlan: Codable, Hashable, Sendable {
 }
 
 /// Why a server would become the primary, or why not.
-package struct ServerChoice: Codable, Hashable, Sendable {
+package struct ServerChoice: APIObject {
+    @Field("The server's name.")
     package var name: String
+    @Field("Why it would become the primary, or why not.")
     package var reason: String
+
+    package init() {}
 
     package init(name: String, reason: String) {
         self.name = name
@@ -101,15 +110,20 @@ package struct ServerChoice: Codable, Hashable, Sendable {
 }
 
 /// A session of the primary with a statement, a transaction or a lock for writing.
-package struct LongWrite: Codable, Hashable, Sendable {
-    /// The session's number, as for `KILL`.
+package struct LongWrite: APIObject {
+    @Field("The session's number at the primary.")
     package var id: UInt64
+    @Field("The session's user.")
     package var user: String
+    @Field("The age of its transaction or statement.")
     package var seconds: UInt64
-    /// The rows that its transaction has changed.
+    @Field("The rows that its transaction has changed.")
     package var rows: UInt64
-    /// The first word of the statement that runs; nil if none does. The rest may contain data.
-    @Nullable package var statement: String?
+    /// The rest of the statement is left out, because it may contain data.
+    @Field("The first word of its statement. Null if none runs.")
+    package var statement: String?
+
+    package init() {}
 
     package init(id: UInt64, user: String, seconds: UInt64, rows: UInt64, statement: String?) {
         self.id = id
@@ -122,10 +136,10 @@ package struct LongWrite: Codable, Hashable, Sendable {
 
 /// The body of `PUT /v1/failover`.
 package struct FailoverChange: RequestParameters {
-    /// Whether a primary that no longer answers is replaced automatically.
+    @Field("Whether a primary that no longer answers is replaced without being asked to.")
     package var automatic: Bool
 
-    package init(automatic: Bool) { self.automatic = automatic }
+    package init() {}
 
-    package enum CodingKeys: CodingKey, CaseIterable { case automatic }
+    package init(automatic: Bool) { self.automatic = automatic }
 }

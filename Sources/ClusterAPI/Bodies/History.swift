@@ -1,15 +1,17 @@
 import LogFormat
 
 /// `GET /v1/history`.
-package struct HistoryAnswer: Codable, Hashable, Sendable {
-    /// The oldest first.
+package struct HistoryAnswer: APIObject {
+    @Field("The last 200 events at most, the oldest first.")
     package var events: [HistoryEventAnswer]
+
+    package init() {}
 
     package init(events: [HistoryEventAnswer]) { self.events = events }
 }
 
 /// One thing that happened to the cluster.
-package struct HistoryEventAnswer: Codable, Hashable, Sendable {
+package struct HistoryEventAnswer: APIObject {
     package struct Kind: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -30,27 +32,34 @@ package struct HistoryEventAnswer: Codable, Hashable, Sendable {
         package static let allCases = [request, silence, loss, stuck, adoption]
     }
 
-    /// Counts from 1, without gaps.
+    @Field("Counts the events from 1.")
     package var number: UInt64
-    /// RFC 3339, UTC, by the clock of the leader at that time.
+    @Field("When it happened, by the leader's clock: RFC 3339, UTC.")
     package var time: String
+    @Field("For programs. Later releases may add kinds.")
     package var kind: Kind
-    /// What happened, as a sentence without its full stop.
+    /// A sentence without its full stop.
+    @Field("What happened.")
     package var message: String
-    /// The server or member that it is about.
-    @Nullable package var subject: String?
-    /// In a change of the primary: the old one, the new one if it is known, and the cause.
-    @Nullable package var from: String?
-    @Nullable package var to: String?
-    @Nullable package var cause: Cause?
-    /// The primary's epoch after the event; 0 if no server was registered.
+    @Field("The server or member that it is about. Otherwise null.")
+    package var subject: String?
+    @Field("In a change of the primary: the old one. Otherwise null.")
+    package var from: String?
+    @Field("In a change of the primary: the new one, if it is known. Otherwise null.")
+    package var to: String?
+    @Field("In a change of the primary: why it is replaced. Otherwise null.")
+    package var cause: Cause?
+    /// It is the one after the event; 0 if no server was registered.
+    @Field("Increases each time that the primary is replaced.")
     package var epoch: UInt64
-    /// The person or address that asked for it; nil if the cluster has acted by itself.
-    @Nullable package var by: String?
-    /// In a change of the primary: the time since its first step.
-    @Nullable package var seconds: Double?
-    /// Why the hook for this event has failed.
-    @Nullable package var hookFailure: String?
+    @Field("The person and address that asked for it. Null if the cluster has acted by itself.")
+    package var by: String?
+    @Field("In a change of the primary: the time since its first step. Otherwise null.")
+    package var seconds: Double?
+    @Field("Why the hook for this event has failed. Otherwise null.")
+    package var hookFailure: String?
+
+    package init() {}
 
     package init(
         number: UInt64, time: String, kind: Kind, message: String, subject: String? = nil, from: String? = nil, to: String? = nil,
@@ -68,11 +77,6 @@ package struct HistoryEventAnswer: Codable, Hashable, Sendable {
         self.by = by
         self.seconds = seconds
         self.hookFailure = hookFailure
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case number, time, kind, message, subject, from, to, cause, epoch, by, seconds
-        case hookFailure = "hook_failure"
     }
 }
 

@@ -1,15 +1,17 @@
 import Common
 
 /// `GET /v1/locate`: a cut through the log, which is before one transaction or at the log's end.
-package struct LocateAnswer: Codable, Hashable, Sendable {
-    /// The first transaction after the cut. Nil if the cut is at the log's end, because all transactions are earlier than the time.
-    @Nullable package var transaction: LocatedTransaction?
-    /// The last transaction before the cut; nil if there is none, or if it is purged.
-    @Nullable package var previous: LocatedTransaction?
-    /// Every transaction before the cut. This includes purged ones.
+package struct LocateAnswer: APIObject {
+    @Field("The first transaction after the cut. Null if the cut is at the log's end.")
+    package var transaction: LocatedTransaction?
+    @Field("The last transaction before the cut. Null if there is none, or if it is purged.")
+    package var previous: LocatedTransaction?
+    @Field("All transactions before the cut, also the purged ones.")
     package var gtidSetBefore: String
-    /// The transactions that no replica can get any more. They were not searched.
+    @Field("The transactions that replicas cannot get any more.")
     package var purgedGTIDSet: String
+
+    package init() {}
 
     package init(transaction: LocatedTransaction?, previous: LocatedTransaction?, gtidSetBefore: String, purgedGTIDSet: String) {
         self.transaction = transaction
@@ -17,27 +19,25 @@ package struct LocateAnswer: Codable, Hashable, Sendable {
         self.gtidSetBefore = gtidSetBefore
         self.purgedGTIDSet = purgedGTIDSet
     }
-
-    enum CodingKeys: String, CodingKey {
-        case transaction, previous
-        case gtidSetBefore = "gtid_set_before"
-        case purgedGTIDSet = "purged_gtid_set"
-    }
 }
 
-package struct LocatedTransaction: Codable, Hashable, Sendable {
+package struct LocatedTransaction: APIObject {
+    @Field("The transaction's GTID.")
     package var gtid: String
-    /// The commit time: RFC 3339 in UTC, with microseconds.
+    @Field("Its commit time: RFC 3339, UTC, with microseconds.")
     package var time: String
-    /// The same time in microseconds since 1970.
+    @Field("The same time, in microseconds since 1970.")
     package var microseconds: UInt64
-    /// Where its first event begins, as replicas see it.
+    @Field("The binlog file in which it begins, with the name that replicas see.")
     package var file: String
+    @Field("Where its first event begins in that file.")
     package var position: UInt64
-    /// The server that wrote it first.
+    @Field("The server that wrote it first.")
     package var serverID: UInt32
-    /// The kinds of its first statements, and the first tables that it changes. It has no values.
+    @Field("The kinds of its first statements, and the first tables that it changes. It has no values.")
     package var summary: String
+
+    package init() {}
 
     package init(gtid: String, time: String, microseconds: UInt64, file: String, position: UInt64, serverID: UInt32, summary: String) {
         self.gtid = gtid
@@ -47,11 +47,6 @@ package struct LocatedTransaction: Codable, Hashable, Sendable {
         self.position = position
         self.serverID = serverID
         self.summary = summary
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case gtid, time, microseconds, file, position, summary
-        case serverID = "server_id"
     }
 }
 

@@ -1,22 +1,20 @@
 /// `GET /v1/members`, and the answer to every change of the members.
-package struct MembersAnswer: Codable, Hashable, Sendable {
+package struct MembersAnswer: APIObject {
+    @Field("The cluster's members.")
     package var members: [MemberStatus]
-    /// See ``StatusAnswer/featureLevel``.
+    @Field("What the log may contain. It rises by itself once all members support more.", .newer)
     package var featureLevel: UInt64?
+
+    package init() {}
 
     package init(members: [MemberStatus], featureLevel: UInt64?) {
         self.members = members
         self.featureLevel = featureLevel
     }
-
-    enum CodingKeys: String, CodingKey {
-        case members
-        case featureLevel = "feature_level"
-    }
 }
 
 /// A member of the cluster, as the node that answers sees it. What that node does not know is nil.
-package struct MemberStatus: Codable, Hashable, Sendable {
+package struct MemberStatus: APIObject {
     package struct Role: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -28,25 +26,37 @@ package struct MemberStatus: Codable, Hashable, Sendable {
         package static let allCases = [leader, follower, candidate, learner]
     }
 
+    @Field("The member's name.")
     package var name: String
+    @Field("What the member does. A learner copies the log and does not vote yet.")
     package var role: Role
+    @Field("Whether the node that answers has heard from the member in the last three seconds.")
     package var reachable: Bool
-    /// The last entry up to which the member's log is known to equal the leader's.
-    @Nullable package var matchIndex: UInt64?
-    @Nullable package var appliedIndex: UInt64?
-    /// Its addresses, as `host:port`.
+    @Field("The last entry up to which the member's log is known to equal the leader's. Null if it is not known.")
+    package var matchIndex: UInt64?
+    @Field("The last entry that the node has applied. Null if it is not known.")
+    package var appliedIndex: UInt64?
+    @Field("The address of its peer port, as host:port.")
     package var peer: String
-    @Nullable package var mysql: String?
-    @Nullable package var admin: String?
-    @Nullable package var diskFreeBytes: UInt64?
-    /// The release that it runs. Release 0.1.0 does not send it.
-    @Nullable package var version: String?
-    /// The highest feature level that it supports. Release 0.1.0 does not send it.
-    @Nullable package var featureLevel: UInt64?
-    /// How long the node that answers has heard nothing from the member. Members report once a second. Nil if it has never heard from it.
-    @Nullable package var silentSeconds: Double?
-    /// How long the member's disk has not finished a write or sync; 0 if nothing waits for it. Release 0.3.0 does not send it.
-    @Nullable package var diskStalledSeconds: Double?
+    @Field("The address of its MySQL port, as host:port. Null if it is not known.")
+    package var mysql: String?
+    @Field("The address of its admin port, as host:port. Null if it is not known.")
+    package var admin: String?
+    @Field("Free bytes on the disk of its data directory. Null if it is not known.")
+    package var diskFreeBytes: UInt64?
+    /// Release 0.1.0 does not send it.
+    @Field("The release that the member runs. Null if it is not known.")
+    package var version: String?
+    /// Release 0.1.0 does not send it.
+    @Field("The highest feature level that the member supports. Null if it is not known.")
+    package var featureLevel: UInt64?
+    @Field("How long the node that answers has heard nothing from the member. Null if it never has.")
+    package var silentSeconds: Double?
+    /// Release 0.3.0 does not send it.
+    @Field("How long the member's disk has not finished a write; 0 if nothing waits for it. Null if it is not known.")
+    package var diskStalledSeconds: Double?
+
+    package init() {}
 
     package init(
         name: String, role: Role, reachable: Bool, matchIndex: UInt64?, appliedIndex: UInt64?, peer: String, mysql: String?, admin: String?,
@@ -66,54 +76,46 @@ package struct MemberStatus: Codable, Hashable, Sendable {
         self.silentSeconds = silentSeconds
         self.diskStalledSeconds = diskStalledSeconds
     }
-
-    enum CodingKeys: String, CodingKey {
-        case name, role, reachable
-        case matchIndex = "match_index"
-        case appliedIndex = "applied_index"
-        case peer, mysql, admin
-        case diskFreeBytes = "disk_free_bytes"
-        case version
-        case featureLevel = "feature_level"
-        case silentSeconds = "silent_seconds"
-        case diskStalledSeconds = "disk_stalled_seconds"
-    }
 }
 
 /// The body of `POST /v1/members`.
 package struct MemberAddition: RequestParameters {
-    /// The node's `--name`.
+    @Field("The node's --name.")
     package var name: String
-    /// The address of its peer port, as `host:port`.
+    @Field("The address of its peer port, as host:port.")
     package var peer: String
-    /// Whether the node may replace a member with its name and address. Releases up to 0.4.0 refuse it.
+    @Field("Whether the node replaces an unreachable member with its name and address.")
     package var rejoin: Bool?
 
     /// The port if `peer` has none.
     package static let defaultPort: UInt16 = 7707
 
+    package init() {}
+
     package init(name: String, peer: String) {
         self.name = name
         self.peer = peer
     }
-
-    package enum CodingKeys: CodingKey, CaseIterable { case name, peer, rejoin }
 }
 
 /// The body of `POST /v1/leader/transfer`.
 package struct LeaderTransfer: RequestParameters {
-    /// The next leader; nil for the voter whose log is the most complete.
+    @Field("The next leader. Without it, the member with the most complete log.")
     package var to: String?
 
-    package init(to: String? = nil) { self.to = to }
+    package init() {}
 
-    package enum CodingKeys: CodingKey, CaseIterable { case to }
+    package init(to: String? = nil) { self.to = to }
 }
 
 /// The answer to `POST /v1/leader/transfer`.
-package struct LeaderAnswer: Codable, Hashable, Sendable {
+package struct LeaderAnswer: APIObject {
+    @Field("The name of the leader. Null if none is known.")
     package var leader: String
+    @Field("The Raft term.")
     package var term: UInt64
+
+    package init() {}
 
     package init(leader: String, term: UInt64) {
         self.leader = leader

@@ -1,14 +1,17 @@
 import Common
 
 /// `GET /v1/replicas`.
-package struct ReplicasAnswer: Codable, Hashable, Sendable {
+package struct ReplicasAnswer: APIObject {
+    @Field("The connected replicas and other readers, at all nodes.")
     package var replicas: [ReplicaStatus]
+
+    package init() {}
 
     package init(replicas: [ReplicaStatus]) { self.replicas = replicas }
 }
 
 /// A connected replica, or another client that reads the binlog.
-package struct ReplicaStatus: Codable, Hashable, Sendable {
+package struct ReplicaStatus: APIObject {
     package struct State: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -20,30 +23,38 @@ package struct ReplicaStatus: Codable, Hashable, Sendable {
         package static let allCases = [streaming, waiting]
     }
 
-    /// The connection's number on its node.
+    @Field("The connection's number at its node.")
     package var id: UInt64
-    /// The name of the node that serves it.
+    @Field("The name of the node that serves or has refused the reader.")
     package var node: String
+    @Field("The user that the reader logs in as.")
     package var user: String
+    @Field("The reader's address.")
     package var address: String
+    @Field("The reader's server_id. Null if it was refused before it sent one.")
     package var serverID: UInt32
-    /// Nil if the reader did not report one; mysqlbinlog does not.
-    @Nullable package var serverUUID: String?
+    @Field("The replica's server_uuid. Null for tools without one.")
+    package var serverUUID: String?
+    @Field("What it is doing.")
     package var state: State
-    /// The last transaction that was sent to it; nil before the first.
-    @Nullable package var sentGTID: String?
-    /// The last transaction that a semi-synchronous replica has acknowledged; nil for other readers.
-    @Nullable package var acknowledgedGTID: String?
-    /// How many committed transactions the replica lacks; nil if this is not known. A semi-synchronous replica has what it has acknowledged.
-    /// Other readers are assumed to have what they were sent.
-    @Nullable package var lagTransactions: UInt64?
-    @Nullable package var lagSeconds: Double?
-    /// When it began to read: RFC 3339, UTC. Older releases do not send it.
-    @Nullable package var since: String?
-    /// The name with which it is registered, or else its `report_host`; nil if it has neither. Release 0.4.0 does not send it.
-    @Nullable package var name: String? = nil
-    /// True if its user name has bounds; nil for other readers. Such a reader has no lag, and no `server_uuid`.
+    @Field("The last transaction that was sent to it. Null before the first one.")
+    package var sentGTID: String?
+    @Field("The last transaction that a semi-synchronous replica has acknowledged. Null for other readers.")
+    package var acknowledgedGTID: String?
+    /// A semi-synchronous replica has what it has acknowledged. Other readers are assumed to have what they were sent.
+    @Field("Transactions that the replica lacks. Null if it is not known.")
+    package var lagTransactions: UInt64?
+    @Field("The age of the last event that was sent, if there are more to send, otherwise 0. Null if it is not known.")
+    package var lagSeconds: Double?
+    @Field("When it began to read: RFC 3339, UTC.")
+    package var since: String?
+    /// Release 0.4.0 does not send it.
+    @Field("The name with which the replica is registered, or else its report_host. Null if it has neither.")
+    package var name: String?
+    @Field("True if the user name has bounds, such as repl+before=GTID. Such a reader has no lag, and no server_uuid.", .newer)
     package var bounded: Bool?
+
+    package init() {}
 
     package init(
         id: UInt64, node: String, user: String, address: String, serverID: UInt32, serverUUID: String?, state: State, sentGTID: String?,
@@ -63,18 +74,6 @@ package struct ReplicaStatus: Codable, Hashable, Sendable {
         self.since = since
     }
 
-    enum CodingKeys: String, CodingKey {
-        case id, node, user, address
-        case serverID = "server_id"
-        case serverUUID = "server_uuid"
-        case state
-        case sentGTID = "sent_gtid"
-        case acknowledgedGTID = "acknowledged_gtid"
-        case lagTransactions = "lag_transactions"
-        case lagSeconds = "lag_seconds"
-        case since, name, bounded
-    }
-
     /// The address without the port, which is different for each connection.
     package var host: String { HostPort(parsing: address)?.host ?? address }
 
@@ -83,18 +82,23 @@ package struct ReplicaStatus: Codable, Hashable, Sendable {
 }
 
 /// A replica or another reader that was connected in the last hour, and is not now.
-package struct GoneReplica: Codable, Hashable, Sendable {
-    /// Its name, or `user@host`.
+package struct GoneReplica: APIObject {
+    @Field("The replica's report_host, or else user@address.")
     package var name: String
-    /// The name of the node that served it last.
+    @Field("The name of the node that serves or has refused the reader.")
     package var node: String
+    @Field("The user that the reader logs in as.")
     package var user: String
-    /// Without a port.
+    @Field("The reader's address.")
     package var address: String
+    @Field("The reader's server_id. Null if it was refused before it sent one.")
     package var serverID: UInt32
-    @Nullable package var serverUUID: String?
-    /// RFC 3339, UTC.
+    @Field("The replica's server_uuid. Null for tools without one.")
+    package var serverUUID: String?
+    @Field("When it was last seen connected: RFC 3339, UTC.")
     package var lastSeen: String
+
+    package init() {}
 
     package init(_ replica: ReplicaStatus, lastSeen: String) {
         name = replica.shownName
@@ -105,36 +109,34 @@ package struct GoneReplica: Codable, Hashable, Sendable {
         self.lastSeen = lastSeen
         serverUUID = replica.serverUUID
     }
-
-    enum CodingKeys: String, CodingKey {
-        case name, node, user, address
-        case serverID = "server_id"
-        case serverUUID = "server_uuid"
-        case lastSeen = "last_seen"
-    }
 }
 
 /// A replica or another reader that a node has refused recently and not served since.
-package struct RefusedReader: Codable, Hashable, Sendable {
-    /// The name of the node that refused it.
+package struct RefusedReader: APIObject {
+    @Field("The name of the node that serves or has refused the reader.")
     package var node: String
-    /// Empty if it was refused before its login.
+    @Field("The user that the reader tried to log in as. Empty if it was refused earlier.")
     package var user: String
-    /// Without a port.
+    @Field("The reader's address.")
     package var address: String
-    /// The host name that the replica reports; nil if it reported none.
-    @Nullable package var host: String?
-    /// Nil if it was refused before it asked for events.
-    @Nullable package var serverID: UInt32?
-    @Nullable package var serverUUID: String?
-    /// The times of the first and the last refusal: RFC 3339, UTC.
+    @Field("The host name that the replica reports. Null if it reports none.")
+    package var host: String?
+    @Field("The reader's server_id. Null if it was refused before it sent one.")
+    package var serverID: UInt32?
+    @Field("The replica's server_uuid. Null for tools without one.")
+    package var serverUUID: String?
+    @Field("When it was refused for the first time: RFC 3339, UTC.")
     package var first: String
+    @Field("When it was refused for the last time: RFC 3339, UTC.")
     package var last: String
-    /// The number of refusals.
+    @Field("How often it was refused.")
     package var count: UInt64
-    /// MySQL's number of the last error.
+    @Field("MySQL's number of the last error.")
     package var code: UInt16
+    @Field("Why it was refused.")
     package var reason: String
+
+    package init() {}
 
     package init(
         node: String, user: String, address: String, host: String?, serverID: UInt32?, serverUUID: String?, first: String, last: String,
@@ -151,12 +153,5 @@ package struct RefusedReader: Codable, Hashable, Sendable {
         self.count = count
         self.code = code
         self.reason = reason
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case node, user, address, host
-        case serverID = "server_id"
-        case serverUUID = "server_uuid"
-        case first, last, count, code, reason
     }
 }

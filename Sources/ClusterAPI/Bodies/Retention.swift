@@ -1,59 +1,56 @@
 /// `GET /v1/retention`, and the answer to a change of it.
-package struct RetentionAnswer: Codable, Hashable, Sendable {
-    /// Segments are purged while the log is larger than this; nil for no limit.
-    @Nullable package var retainBytes: UInt64?
-    /// Segments are purged once their last event arrived more than this many seconds ago; nil for no limit.
-    @Nullable package var retainAge: UInt64?
-    /// When a segment has this many bytes, a new one begins. Release 0.3.0 does not send it.
-    @Nullable package var segmentSize: UInt64?
+package struct RetentionAnswer: APIObject {
+    @Field("The oldest files are removed while the log is larger. Null for no limit.")
+    package var retainBytes: UInt64?
+    @Field("Files are removed this many seconds after their last event arrived. Null for no limit.")
+    package var retainAge: UInt64?
+    /// Release 0.3.0 does not send it.
+    @Field("A new file begins when the last one has this many bytes.")
+    package var segmentSize: UInt64?
+
+    package init() {}
 
     package init(retainBytes: UInt64?, retainAge: UInt64?, segmentSize: UInt64? = nil) {
         self.retainBytes = retainBytes
         self.retainAge = retainAge
         self.segmentSize = segmentSize
     }
-
-    enum CodingKeys: String, CodingKey {
-        case retainBytes = "retain_bytes"
-        case retainAge = "retain_age"
-        case segmentSize = "segment_size"
-    }
 }
 
 /// The body of `PUT /v1/retention`.
 package struct RetentionChange: RequestParameters {
-    /// Nil leaves the limit as it is.
+    @Field("The oldest files are removed while the log is larger: bytes, or a text like 500GiB. Null for no limit.")
     package var retainBytes: Limit<ByteAmount>?
-    /// Nil leaves the limit as it is.
+    @Field("Files are removed this long after their last event arrived: seconds, or a text like 7d. Null for no limit.")
     package var retainAge: Limit<AgeAmount>?
-    /// Nil leaves the size as it is. Release 0.3.0 refuses the key.
+    /// Release 0.3.0 refuses the key.
+    @Field("A new file begins when the last one has this size: bytes, or a text like 256MiB. At least 1MiB.")
     package var segmentSize: ByteAmount?
+
+    package init() {}
 
     package init(retainBytes: Limit<ByteAmount>? = nil, retainAge: Limit<AgeAmount>? = nil, segmentSize: ByteAmount? = nil) {
         self.retainBytes = retainBytes
         self.retainAge = retainAge
         self.segmentSize = segmentSize
     }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case retainBytes = "retain_bytes"
-        case retainAge = "retain_age"
-        case segmentSize = "segment_size"
-    }
 }
 
 /// The body of `POST /v1/purge`: one of the first three says which segments to purge.
 package struct PurgeRequest: RequestParameters {
-    /// Purge segments whose transactions are all in this GTID set.
+    @Field("Purge files whose transactions are all in this set.")
     package var toGTIDSet: String?
-    /// Purge segments while the log is larger.
+    @Field("Purge the oldest files while the log is larger: bytes, or a text like 100GiB.")
     package var keepBytes: ByteAmount?
-    /// Purge segments whose last event arrived longer ago.
+    @Field("Purge files whose last event arrived longer ago: seconds, or a text like 7d.")
     package var keepAge: AgeAmount?
-    /// Whether to answer what would be purged, and purge nothing.
+    @Field("Whether nothing is purged, and the answer says what would be.")
     package var dryRun: Bool?
-    /// Whether to purge segments that are not archived, too. Releases before 0.5.0 refuse the key.
+    /// Releases before 0.5.0 refuse the key.
+    @Field("Whether to purge files that are not archived, too. The archive then has a gap.")
     package var force: Bool?
+
+    package init() {}
 
     package init(toGTIDSet: String? = nil, keepBytes: ByteAmount? = nil, keepAge: AgeAmount? = nil, dryRun: Bool) {
         self.toGTIDSet = toGTIDSet
@@ -61,30 +58,26 @@ package struct PurgeRequest: RequestParameters {
         self.keepAge = keepAge
         self.dryRun = dryRun
     }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case toGTIDSet = "to_gtid_set"
-        case keepBytes = "keep_bytes"
-        case keepAge = "keep_age"
-        case dryRun = "dry_run"
-        case force
-    }
 }
 
 /// The answer to `POST /v1/purge`: what was purged, or what would be.
-package struct PurgeAnswer: Codable, Hashable, Sendable {
+package struct PurgeAnswer: APIObject {
+    @Field("Whether nothing is purged, and the answer says what would be.")
     package var dryRun: Bool
-    /// The number of purged segments, and their size.
+    @Field("The number of purged files.")
     package var segments: UInt64
+    @Field("Their size.")
     package var bytes: UInt64
-    /// Index of the first entry that is left; nil if nothing is purged.
-    @Nullable package var firstIndex: UInt64?
-    /// All transactions that replicas cannot get after the purge.
+    @Field("The first entry that is left. Null if nothing is purged.")
+    package var firstIndex: UInt64?
+    @Field("The transactions that replicas cannot get any more.")
     package var purgedGTIDSet: String
-    /// Readers that need segments which could be purged otherwise.
+    @Field("Readers that still need files which could be purged otherwise.")
     package var heldBy: [PurgeHold]
-    /// Readers that lose what they need, because they are behind by more than is kept for them.
+    @Field("Readers that lose what they need, because they are behind by more than is kept for them.")
     package var exceeded: [PurgeHold]
+
+    package init() {}
 
     package init(
         dryRun: Bool, segments: UInt64, bytes: UInt64, firstIndex: UInt64?, purgedGTIDSet: String, heldBy: [PurgeHold],
@@ -98,19 +91,10 @@ package struct PurgeAnswer: Codable, Hashable, Sendable {
         self.heldBy = heldBy
         self.exceeded = exceeded
     }
-
-    enum CodingKeys: String, CodingKey {
-        case dryRun = "dry_run"
-        case segments, bytes
-        case firstIndex = "first_index"
-        case purgedGTIDSet = "purged_gtid_set"
-        case heldBy = "held_by"
-        case exceeded
-    }
 }
 
 /// A reader or member that still needs a part of the log.
-package struct PurgeHold: Codable, Hashable, Sendable {
+package struct PurgeHold: APIObject {
     package struct Kind: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -126,11 +110,14 @@ package struct PurgeHold: Codable, Hashable, Sendable {
         package static let allCases = [reader, consumer, member, archive]
     }
 
+    @Field("What needs the files.")
     package var kind: Kind
-    /// The consumer's or the member's name; for a reader, the name of the node that serves it.
+    @Field("The name of the consumer or member, or of the node that serves the reader.")
     package var name: String
-    /// The size of the segments that it needs.
+    @Field("The size of the files that it needs.")
     package var bytes: UInt64
+
+    package init() {}
 
     package init(kind: Kind, name: String, bytes: UInt64) {
         self.kind = kind
@@ -140,15 +127,20 @@ package struct PurgeHold: Codable, Hashable, Sendable {
 }
 
 /// One file in the log of the node that answers. `GET /v1/segments` answers a list of them, the oldest first.
-package struct SegmentAnswer: Codable, Hashable, Sendable {
-    /// Index of its first entry.
+package struct SegmentAnswer: APIObject {
+    @Field("The first entry in the file.")
     package var firstIndex: UInt64
+    @Field("The file.")
     package var path: String
+    @Field("The size of the file.")
     package var bytes: UInt64
-    /// All transactions that were executed before its first event.
+    @Field("All transactions before the file's first event.")
     package var gtidSetBefore: String
-    /// When the leader began the segment: RFC 3339, UTC. Nil if it is not known, as for segments of release 0.1.0.
-    @Nullable package var beganAt: String?
+    /// Nil if it is not known, as for segments of release 0.1.0.
+    @Field("When the file was begun: RFC 3339, UTC. Null if it is not known.")
+    package var beganAt: String?
+
+    package init() {}
 
     package init(firstIndex: UInt64, path: String, bytes: UInt64, gtidSetBefore: String, beganAt: String? = nil) {
         self.firstIndex = firstIndex
@@ -156,12 +148,5 @@ package struct SegmentAnswer: Codable, Hashable, Sendable {
         self.bytes = bytes
         self.gtidSetBefore = gtidSetBefore
         self.beganAt = beganAt
-    }
-
-    enum CodingKeys: String, CodingKey {
-        case firstIndex = "first_index"
-        case path, bytes
-        case gtidSetBefore = "gtid_set_before"
-        case beganAt = "began_at"
     }
 }

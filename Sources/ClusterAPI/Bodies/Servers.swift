@@ -1,18 +1,24 @@
 /// `GET /v1/servers`, and the answer to every change of the servers.
-package struct ServersAnswer: Codable, Hashable, Sendable {
-    /// The registered MySQL servers, ordered by name.
+package struct ServersAnswer: APIObject {
+    @Field("The registered MySQL servers, ordered by name.")
     package var servers: [ServerStatus]
+    @Field("The MySQL server that clients write to, and how far its last change has come. Null if no server is registered.")
     package var primary: PrimaryAnswer
-    /// Whether a primary that no longer answers is replaced automatically.
+    @Field("Whether a primary that no longer answers is replaced without being asked to.")
     package var automatic: Bool
-    /// What a change of the primary waits for; nil if nothing has to be done.
-    @Nullable package var waitsFor: String?
-    /// The server that would replace the primary now; nil if none can. Release 0.4.0 sends neither this nor the following fields.
-    @Nullable package var next: String?
-    /// Why the primary would not be replaced automatically now, although ``automatic`` is set; otherwise nil.
-    @Nullable package var paused: String?
+    @Field("What the change of the primary waits for. Null if nothing has to be done.")
+    package var waitsFor: String?
+    /// Release 0.4.0 sends neither this nor the following fields.
+    @Field("The server that would become the next primary. Null if none would.")
+    package var next: String?
+    @Field("Why the primary would not be replaced now, although automatic failover is on. Otherwise null.")
+    package var paused: String?
+    @Field("When a primary is replaced automatically.", .newer)
     package var settings: FailoverSettingsAnswer?
+    @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
+
+    package init() {}
 
     package init(servers: [ServerStatus], primary: PrimaryAnswer, automatic: Bool, waitsFor: String?) {
         self.servers = servers
@@ -20,16 +26,10 @@ package struct ServersAnswer: Codable, Hashable, Sendable {
         self.automatic = automatic
         self.waitsFor = waitsFor
     }
-
-    enum CodingKeys: String, CodingKey {
-        case servers, primary, automatic
-        case waitsFor = "waits_for"
-        case next, paused, settings, maintenance
-    }
 }
 
 /// A registered MySQL server, as the node that answers sees it. What that node does not know is nil.
-package struct ServerStatus: Codable, Hashable, Sendable {
+package struct ServerStatus: APIObject {
     package struct Role: Word {
         package let rawValue: String
         package init(rawValue: String) { self.rawValue = rawValue }
@@ -63,32 +63,41 @@ package struct ServerStatus: Codable, Hashable, Sendable {
         package static let allCases = [member, left, fenced, undoing, undone, held]
     }
 
+    @Field("The user's name.")
     package var name: String
-    /// `host:port`.
+    @Field("The reader's address.")
     package var address: String
+    @Field("The replica's server_uuid. Null for tools without one.")
     package var serverUUID: String
+    @Field("What the member does. A learner copies the log and does not vote yet.")
     package var role: Role
+    @Field("What has to be done before the server can replicate again; member if nothing.")
     package var standing: Standing
-    /// Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.
+    @Field("Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.")
     package var priority: UInt64
-    @Nullable package var version: String?
-    /// Whether ordinary clients cannot write there.
-    @Nullable package var readOnly: Bool?
-    @Nullable package var lagSeconds: UInt64?
-    /// Transactions that the cluster has and the server does not have yet.
-    @Nullable package var missingGTIDSet: String?
-    /// Transactions that only the server has.
-    @Nullable package var surplusGTIDSet: String?
-    /// The names of the nodes that get answers from it.
+    @Field("The release that the member runs. Null if it is not known.")
+    package var version: String?
+    @Field("Whether ordinary clients cannot write there. Null if the server does not answer.")
+    package var readOnly: Bool?
+    @Field("The age of the last event that was sent, if there are more to send, otherwise 0. Null if it is not known.")
+    package var lagSeconds: UInt64?
+    @Field("Transactions that the upstream has purged and the cluster lacks.")
+    package var missingGTIDSet: String?
+    @Field("Transactions that only the server has. Null if it does not answer.")
+    package var surplusGTIDSet: String?
+    @Field("The nodes that get answers from the server.")
     package var reachedBy: [String]
-    /// What is wrong there, and what to do about it. Empty if nothing needs attention.
+    @Field("What a person should look at. Empty if nothing is wrong.")
     package var problems: [String]
-    /// Nil if it has none. Release 0.4.0 sends neither this nor the following fields.
-    @Nullable package var zone: String?
-    /// Whether it could replace the primary now. False for the primary.
+    /// Release 0.4.0 sends neither this nor the following fields.
+    @Field("Where the server runs. Servers in the primary's zone are preferred. Null if it has none.")
+    package var zone: String?
+    @Field("Whether the server could replace the primary now.", key: "candidate", .newer)
     package var isCandidate: Bool?
-    /// Why it would be the next primary, why another candidate comes first, or why it is not a candidate. Nil for the primary.
-    @Nullable package var choice: String?
+    @Field("Why the server would be the next primary, or why not. Null for the primary.")
+    package var choice: String?
+
+    package init() {}
 
     package init(
         name: String, address: String, serverUUID: String, role: Role, standing: Standing, priority: UInt64, version: String?,
@@ -108,33 +117,23 @@ package struct ServerStatus: Codable, Hashable, Sendable {
         self.reachedBy = reachedBy
         self.problems = problems
     }
-
-    enum CodingKeys: String, CodingKey {
-        case name, address
-        case serverUUID = "server_uuid"
-        case role, standing, priority, version
-        case readOnly = "read_only"
-        case lagSeconds = "lag_seconds"
-        case missingGTIDSet = "missing_gtid_set"
-        case surplusGTIDSet = "surplus_gtid_set"
-        case reachedBy = "reached_by"
-        case problems, zone
-        case isCandidate = "candidate"
-        case choice
-    }
 }
 
 /// The body of `POST /v1/servers`: adds a server, or changes the address, password or priority of one.
 package struct ServerAddition: RequestParameters, CustomStringConvertible {
+    @Field("The user's name.")
     package var name: String
-    /// `mysql://user@host:port?…`.
+    @Field("The server to read from, as mysql://user@host:port. It replaces all others.")
     package var url: String
     /// Nil keeps the stored password if the URL stays the same.
+    @Field("The new password.")
     package var password: String?
-    /// Nil keeps the priority; it is 100 for a new server.
+    @Field("Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.")
     package var priority: WholeNumber?
-    /// Nil keeps the zone; an empty text removes it.
+    @Field("Where the server runs. Without it, the zone stays; an empty text removes it.")
     package var zone: String?
+
+    package init() {}
 
     package init(name: String, url: String, password: String? = nil, priority: UInt64? = nil) {
         self.name = name
@@ -143,45 +142,42 @@ package struct ServerAddition: RequestParameters, CustomStringConvertible {
         self.priority = priority.map(WholeNumber.init)
     }
 
-    package enum CodingKeys: CodingKey, CaseIterable { case name, url, password, priority, zone }
-
     /// Without the password, and without the URL, which may contain one.
     package var description: String { "ServerAddition(\(name))" }
 }
 
 /// The body of `DELETE /v1/servers`.
 package struct ServerRemoval: RequestParameters {
+    @Field("The user's name.")
     package var name: String
 
-    package init(name: String) { self.name = name }
+    package init() {}
 
-    package enum CodingKeys: CodingKey, CaseIterable { case name }
+    package init(name: String) { self.name = name }
 }
 
 /// The body of `POST /v1/servers/{name}/trim`: the transactions in the binary log of a former primary that has crashed and is not started yet.
 package struct BinlogContent: RequestParameters {
-    /// The transactions in the last file. They can be removed only from this file.
+    /// Here: all transactions of the last file. They can be removed only from this file.
+    @Field("The transactions that the log will never contain, as uuid:1-50.")
     package var gtidSet: String
-    /// The transactions in earlier files.
+    @Field("The transactions in the earlier files of the server's binary log.")
     package var earlierGTIDSet: String
+
+    package init() {}
 
     package init(gtidSet: String, earlierGTIDSet: String) {
         self.gtidSet = gtidSet
         self.earlierGTIDSet = earlierGTIDSet
     }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case gtidSet = "gtid_set"
-        case earlierGTIDSet = "earlier_gtid_set"
-    }
 }
 
 /// The answer to `POST /v1/servers/{name}/trim`.
-package struct TrimAnswer: Codable, Hashable, Sendable {
-    /// The transactions that the cluster does not have and never will: they can be cut from the binary log.
+package struct TrimAnswer: APIObject {
+    @Field("The transactions that the log will never contain, as uuid:1-50.")
     package var gtidSet: String
 
-    package init(gtidSet: String) { self.gtidSet = gtidSet }
+    package init() {}
 
-    enum CodingKeys: String, CodingKey { case gtidSet = "gtid_set" }
+    package init(gtidSet: String) { self.gtidSet = gtidSet }
 }

@@ -1,38 +1,53 @@
 import LogFormat
 
 /// `GET /v1/status`: the cluster, as the node that answers sees it.
-package struct StatusAnswer: Codable, Hashable, Sendable {
-    /// The release of the node that answers.
+package struct StatusAnswer: APIObject {
+    @Field("The release of the node that answers.")
     package var version: String
-    /// The feature level of the cluster's log. It rises by itself once all members support a higher one. Release 0.1.0 does not send it.
+    /// Release 0.1.0 does not send it.
+    @Field("What the log may contain. It rises by itself once all members support more.", .newer)
     package var featureLevel: UInt64?
-    /// Nil until the cluster exists.
-    @Nullable package var clusterID: String?
-    /// The name of the node that answers.
+    @Field("The cluster's UUID. Null until the cluster exists.")
+    package var clusterID: String?
+    @Field("The name of the node that answers.")
     package var node: String
-    /// Nil if no leader is known.
-    @Nullable package var leader: String?
+    @Field("The name of the leader. Null if none is known.")
+    package var leader: String?
+    @Field("The Raft term.")
     package var term: UInt64
+    @Field("The last entry of the log that a majority has stored.")
     package var commitIndex: UInt64
+    @Field("The last entry that the node has applied. Null if it is not known.")
     package var appliedIndex: UInt64
-    /// The server ID and UUID that Kingbus reports to MySQL servers. Both are derived from the cluster's ID, and nil until there is one.
-    @Nullable package var serverID: UInt32?
-    @Nullable package var serverUUID: String?
+    @Field("The server_id that MySQL servers see. Null until the cluster exists.")
+    package var serverID: UInt32?
+    @Field("The server_uuid that MySQL servers see. Null until the cluster exists.")
+    package var serverUUID: String?
+    @Field("All transactions that the log had or has.")
     package var executedGTIDSet: String
+    @Field("The transactions that replicas cannot get any more.")
     package var purgedGTIDSet: String
-    /// Empty if nothing needs attention.
+    @Field("What needs attention. Empty if nothing does.")
     package var alerts: [AlertAnswer]
+    @Field("The cluster's members.")
     package var members: [MemberStatus]
+    @Field("The connection to the primary.")
     package var upstream: UpstreamStatusAnswer
+    @Field("The connected replicas and other readers, at all nodes.")
     package var replicas: [ReplicaStatus]
-    /// The latest first. Release 0.4.0 does not send it.
+    /// Release 0.4.0 does not send it.
+    @Field("Readers that were connected in the last hour and are not now, the latest first. Without registered servers.", .newer)
     package var goneReplicas: [GoneReplica]?
     /// Release 0.1.0 does not send it.
+    @Field("Readers that were refused in the last hour and not served since, the newest first.", .newer)
     package var refused: [RefusedReader]?
     /// Releases before 0.5.0 do not send it.
+    @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
-    /// Only if the cluster has an archive.
+    @Field("Only if the cluster has an archive: its state.", .occasional)
     package var archive: ArchiveAnswer?
+
+    package init() {}
 
     package init(
         version: String, featureLevel: UInt64?, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
@@ -57,30 +72,18 @@ package struct StatusAnswer: Codable, Hashable, Sendable {
         self.replicas = replicas
         self.refused = refused
     }
-
-    enum CodingKeys: String, CodingKey {
-        case version
-        case featureLevel = "feature_level"
-        case clusterID = "cluster_id"
-        case node, leader, term
-        case commitIndex = "commit_index"
-        case appliedIndex = "applied_index"
-        case serverID = "server_id"
-        case serverUUID = "server_uuid"
-        case executedGTIDSet = "executed_gtid_set"
-        case purgedGTIDSet = "purged_gtid_set"
-        case goneReplicas = "gone_replicas"
-        case alerts, members, upstream, replicas, refused, maintenance, archive
-    }
 }
 
 /// Something that needs a person's attention.
-package struct AlertAnswer: Codable, Hashable, Sendable {
-    /// For programs, in snake case.
+package struct AlertAnswer: APIObject {
+    @Field("For programs. It does not change between releases.")
     package var code: String
+    @Field("What is wrong, and where.")
     package var message: String
-    /// What to do about it.
+    @Field("What to do. Empty if the message says everything.")
     package var hint: String
+
+    package init() {}
 
     package init(code: String, message: String, hint: String) {
         self.code = code

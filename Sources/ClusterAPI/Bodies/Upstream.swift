@@ -12,18 +12,22 @@ package struct UpstreamState: Word {
 }
 
 /// `GET /v1/upstream`, and the answer to every change of the upstream.
-package struct UpstreamAnswer: Codable, Hashable, Sendable {
-    /// Without passwords.
+package struct UpstreamAnswer: APIObject {
+    @Field("The servers to read from, as mysql://user@host:port without passwords. The first one that works is used.")
     package var urls: [String]
-    /// Rises with every change. A change may name the version that it replaces.
+    /// A change may name the version that it replaces.
+    @Field("It rises with each change.")
     package var version: UInt64
-    /// Whether the cluster should pull from the upstream.
+    @Field("Whether the cluster is meant to read from the upstream.")
     package var started: Bool
-    /// Whether a password is stored. The password itself is never sent.
+    @Field("Whether a password is stored. It is never sent.")
     package var hasPassword: Bool
+    @Field("What it is doing.")
     package var state: UpstreamState
-    /// Why nothing is pulled; nil while events are pulled.
-    @Nullable package var reason: String?
+    @Field("Why nothing is read. Null while events are read.")
+    package var reason: String?
+
+    package init() {}
 
     package init(urls: [String], version: UInt64, started: Bool, hasPassword: Bool, state: UpstreamState, reason: String?) {
         self.urls = urls
@@ -33,34 +37,35 @@ package struct UpstreamAnswer: Codable, Hashable, Sendable {
         self.state = state
         self.reason = reason
     }
-
-    enum CodingKeys: String, CodingKey {
-        case urls, version, started
-        case hasPassword = "has_password"
-        case state, reason
-    }
 }
 
 /// The upstream in `GET /v1/status`.
-package struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
+package struct UpstreamStatusAnswer: APIObject {
+    @Field("What it is doing.")
     package var state: UpstreamState
-    /// Nil if no upstream is set.
-    @Nullable package var host: String?
-    @Nullable package var port: UInt16?
-    /// Why nothing is pulled; nil while events are pulled.
-    @Nullable package var reason: String?
-    /// Whether the upstream's transactions are durable here before its clients get their acknowledgement.
+    @Field("The server in use, or the first one of the list. Null if no upstream is set.")
+    package var host: String?
+    @Field("The server's port. Null if no upstream is set.")
+    package var port: UInt16?
+    @Field("Why nothing is read. Null while events are read.")
+    package var reason: String?
+    @Field("Whether a commit that the primary reports to a client is stored on a majority of the nodes.")
     package var semiSync: Bool
-    /// Transactions that the upstream has purged and the cluster does not have.
+    @Field("Transactions that the upstream has purged and the cluster lacks.")
     package var missingGTIDSet: String
-    /// Transactions that the cluster has and the upstream does not.
+    @Field("Transactions that the cluster has and the upstream lacks.")
     package var errantGTIDSet: String
-    /// Nil if it is not known.
-    @Nullable package var lagBytes: UInt64?
-    @Nullable package var lagSeconds: Double?
-    /// The `server_id` and `server_uuid` of the server that wrote the log's last events; nil if they are not known. Release 0.4.0 does not send them.
+    @Field("Bytes that were received and are not stored on a majority yet. Null if it is not known.")
+    package var lagBytes: UInt64?
+    @Field("The age of the newest event while there are more to come, otherwise 0. Null if nothing is read.")
+    package var lagSeconds: Double?
+    /// Release 0.4.0 does not send them.
+    @Field("The server_id of the server that wrote the log's last events. Absent if it is not known.", .newer)
     package var serverID: UInt32?
+    @Field("The server_uuid of that server. Absent if it is not known.", .newer)
     package var serverUUID: String?
+
+    package init() {}
 
     package init(
         state: UpstreamState, host: String?, port: UInt16?, reason: String?, semiSync: Bool, missingGTIDSet: String, errantGTIDSet: String,
@@ -76,29 +81,21 @@ package struct UpstreamStatusAnswer: Codable, Hashable, Sendable {
         self.lagBytes = lagBytes
         self.lagSeconds = lagSeconds
     }
-
-    enum CodingKeys: String, CodingKey {
-        case state, host, port, reason
-        case semiSync = "semi_sync"
-        case missingGTIDSet = "missing_gtid_set"
-        case errantGTIDSet = "errant_gtid_set"
-        case lagBytes = "lag_bytes"
-        case lagSeconds = "lag_seconds"
-        case serverID = "server_id"
-        case serverUUID = "server_uuid"
-    }
 }
 
 /// The body of `PUT /v1/upstream`.
 package struct UpstreamChange: RequestParameters, CustomStringConvertible {
-    /// The candidates, as `mysql://user@host:port?…`.
+    @Field("The servers to read from, as mysql://user@host:port. The first one that works is used.")
     package var urls: [String]
-    /// Nil keeps the stored password.
+    @Field("The password for the servers. Without it, the stored one stays.")
     package var password: String?
-    /// The version of the upstream that the sender has seen; nil replaces any version.
+    @Field("The version that the change replaces. Without it, any version is replaced.")
     package var version: WholeNumber?
-    /// Whether to replace the server in use even if nothing can be pulled from the new ones now. Release 0.1.0 refuses the key.
+    /// Release 0.1.0 refuses the key.
+    @Field("Whether to change the upstream even if none of the servers can be used now.")
     package var force: Bool?
+
+    package init() {}
 
     package init(urls: [String], password: String? = nil, version: UInt64? = nil, force: Bool? = nil) {
         self.urls = urls
@@ -107,26 +104,21 @@ package struct UpstreamChange: RequestParameters, CustomStringConvertible {
         self.force = force
     }
 
-    package enum CodingKeys: CodingKey, CaseIterable { case urls, password, version, force }
-
     /// Without the password, and without the URLs, which may contain one.
     package var description: String { "UpstreamChange(\(urls.count) urls, version \(version.map { "\($0.value)" } ?? "any"))" }
 }
 
 /// The body of `POST /v1/upstream/skip`.
 package struct UpstreamSkip: RequestParameters {
-    /// Transactions that the log will never contain.
+    @Field("The transactions that the log will never contain, as uuid:1-50.")
     package var gtidSet: String
-    /// Whether to accept the gap even if no server of the upstream reports that it has purged them.
+    @Field("Whether to accept the gap even if no server reports that it has purged the transactions.")
     package var force: Bool?
+
+    package init() {}
 
     package init(gtidSet: String, force: Bool? = nil) {
         self.gtidSet = gtidSet
         self.force = force
-    }
-
-    package enum CodingKeys: String, CodingKey, CaseIterable {
-        case gtidSet = "gtid_set"
-        case force
     }
 }

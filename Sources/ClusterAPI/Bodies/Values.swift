@@ -1,27 +1,5 @@
 import Common
 
-/// The parameters of a request, which are its body. The node refuses a key that is not in `CodingKeys`: a change with a misspelt key would do less
-/// than was asked for.
-///
-///     public struct MemberAddition: RequestParameters {
-///         public var name: String
-///         public var peer: String
-///
-///         public enum CodingKeys: CodingKey, CaseIterable { case name, peer }
-///     }
-///
-/// Optional fields may be left out, and null means the same, except in a ``Limit``.
-package protocol RequestParameters: Codable, Hashable, Sendable {
-    associatedtype CodingKeys: CodingKey & CaseIterable
-}
-
-/// The body of a change that needs no parameters: `{}`.
-package struct NoParameters: RequestParameters {
-    package init() {}
-
-    package enum CodingKeys: CodingKey, CaseIterable {}
-}
-
 /// One of a few words. A newer node may answer with a word that this release does not know: the tools show it as it is.
 package protocol Word: RawRepresentable, CaseIterable, Codable, Hashable, Sendable, CustomStringConvertible where RawValue == String {
     init(rawValue: String)
@@ -31,7 +9,7 @@ extension Word {
     package var description: String { rawValue }
 }
 
-/// A value that is written as `null` if it is not known, so that an answer always has all of its keys.
+/// A value that is written as `null` if it is not known, so that a tool's JSON always has all of its keys.
 @propertyWrapper
 package struct Nullable<Value: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
     package var wrappedValue: Value?
@@ -52,7 +30,7 @@ package struct Nullable<Value: Codable & Hashable & Sendable>: Codable, Hashable
 }
 
 /// A limit in a request: a value, or null for no limit. A key that is left out leaves the limit as it is.
-package enum Limit<Amount: Codable & Hashable & Sendable>: Codable, Hashable, Sendable {
+package enum Limit<Amount: Codable & Hashable & Sendable>: Codable, Hashable, Sendable, NullValue {
     case unlimited
     case at(Amount)
 
@@ -71,16 +49,10 @@ package enum Limit<Amount: Codable & Hashable & Sendable>: Codable, Hashable, Se
     }
 }
 
-// The compiler calls these for the properties of bodies.
 extension KeyedDecodingContainer {
-    /// An older node may leave the key out.
+    /// The compiler calls this for properties that are ``Nullable``. Their keys may be left out.
     package func decode<Value>(_ type: Nullable<Value>.Type, forKey key: Key) throws -> Nullable<Value> {
         try decodeIfPresent(type, forKey: key) ?? Nullable(wrappedValue: nil)
-    }
-
-    /// Null is a value here.
-    package func decodeIfPresent<Amount>(_ type: Limit<Amount>.Type, forKey key: Key) throws -> Limit<Amount>? {
-        contains(key) ? try decode(type, forKey: key) : nil
     }
 }
 

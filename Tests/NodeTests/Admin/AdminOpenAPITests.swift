@@ -123,7 +123,7 @@ import Testing
         #expect(schemas.count > 20)
         for (name, schema) in schemas {
             for (key, field) in schema["properties"] as? [String: Object] ?? [:] {
-                #expect(field["description"] is String, "OpenAPIDescriptions lacks \(name).\(key)")
+                #expect((field["description"] as? String)?.hasSuffix(".") == true, "\(name).\(key) needs a sentence")
             }
         }
     }
