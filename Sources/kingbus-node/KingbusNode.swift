@@ -5,6 +5,7 @@ import Logging
 import NodeBase
 import ToolArguments
 
+/// Each option is declared here, and nowhere else: its variable and its key in the configuration file follow from its name.
 @main
 struct KingbusNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -66,7 +67,7 @@ struct KingbusNode: AsyncParsableCommand {
     @Option(help: "The address at which replicas reach the MySQL port (default: --mysql-listen).")
     var mysqlAdvertise: String?
     @Option(help: "The most connections of one user to the MySQL port (default: 95% of all if the cluster has several users, or else all).")
-    var maxUserConnections: Int?
+    var maxUserConnections: String?
     @Option(help: "Address of the HTTP API (default: 127.0.0.1:8707).")
     var adminListen: String?
     @Option(help: "The address at which kingbus-ctl reaches the HTTP API (default: --admin-listen).")
@@ -98,7 +99,7 @@ struct KingbusNode: AsyncParsableCommand {
     @Option(help: "Begin after this GTID set instead of the upstream's gtid_purged; for a new cluster.")
     var startGtidSet: String?
     @Option(help: "The server_id of Kingbus; for a new cluster (default: derived from the cluster's id).")
-    var serverId: UInt32?
+    var serverId: String?
     @Option(help: "The server_uuid of Kingbus; for a new cluster (default: the cluster's id).")
     var serverUuid: String?
     @Option(help: "The size of the log's files, as 64MiB; for a new cluster (default: 1GiB).")
@@ -114,7 +115,7 @@ struct KingbusNode: AsyncParsableCommand {
     @Option(help: "How often the leader sends a heartbeat to the other nodes (default: 100ms).")
     var heartbeatInterval: String?
     @Option(help: "A number from 0 to 100. Of the nodes that have caught up, the one with the highest number leads (default: 50).")
-    var leaderPriority: Int?
+    var leaderPriority: String?
     @Option(help: "A program that the leader runs before and after each change of the MySQL primary.", completion: .file())
     var failoverHook: String?
     @Option(help: "A file with the key that encrypts passwords in the log (default: DATA-DIR/secret).", completion: .file())

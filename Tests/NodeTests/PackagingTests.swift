@@ -25,7 +25,7 @@ import Yams
         let copy = FileManager.default.temporaryDirectory.appending(path: "kingbus-packaged-\(UInt32.random(in: .min ... .max)).yaml")
         try options.write(to: copy, atomically: false, encoding: .utf8)
         defer { try? FileManager.default.removeItem(at: copy) }
-        let sources = try OptionSources(environment: [:], path: copy.path, known: NodeConfiguration.options)
+        let sources = try OptionSources(environment: [:], path: copy.path, known: KingbusNode.settableOptions)
         #expect(sources.value("name") == "n1" && sources.value("log-format") == "json")
     }
 
@@ -42,7 +42,7 @@ import Yams
         var arguments = ["--insecure"]
         for (variable, value) in environment where variable != "KINGBUS_UPSTREAM_PASSWORD" {
             let option = variable.dropFirst("KINGBUS_".count).lowercased().replacing("_", with: "-")
-            #expect(NodeConfiguration.options.contains(option), "\(variable)")
+            #expect(KingbusNode.settableOptions.contains(option), "\(variable)")
             // The files and the variables of the shell do not exist here.
             if !value.hasPrefix("/"), !value.hasPrefix("$") { arguments += ["--" + option, value] }
         }

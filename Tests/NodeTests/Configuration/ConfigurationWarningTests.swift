@@ -95,7 +95,7 @@ import Testing
             for (name, value) in values { environment["\(service)_\(name)"] = value }
         }
         #expect(try warnings([], environment) == [])
-        for option in NodeConfiguration.options {
+        for option in KingbusNode.settableOptions {
             #expect(!OptionSources.describesService("KINGBUS_" + option.uppercased().replacing("-", with: "_"), "tcp://10.0.0.1:1"))
         }
     }

@@ -153,3 +153,36 @@ import Testing
         #expect(settings == before)
     }
 }
+
+@Suite struct OptionDeclarationTests {
+    private func configuration(_ arguments: [String], _ environment: [String: String]) throws -> NodeConfiguration {
+        try NodeConfiguration(KingbusNode.parse(arguments), environment: environment)
+    }
+
+    @Test func `every option of the help has a variable and a key`() {
+        let listed = KingbusNode.helpMessage(columns: 1000).matches(of: /\n  --([a-z-]+)/).map { String($0.1) }
+        #expect(Set(listed).subtracting(["config", "check-config", "version"]) == KingbusNode.settableOptions)
+        #expect(KingbusNode.settableOptions.isSuperset(of: ["data-dir", "peer-tls-ca", "insecure", "upstream", "log-format"]))
+    }
+
+    @Test(arguments: ["-x", "--insecure", "a=b c", "--", "-h"])
+    func `a value from the environment is never read as an option`(name: String) throws {
+        let read = try configuration([], ["KINGBUS_NAME": name])
+        #expect(read.name == name && !read.isInsecure)
+    }
+
+    @Test func `the command line hides a wrong value of the environment`() throws {
+        let wrong = ["KINGBUS_INSECURE": "perhaps", "KINGBUS_SERVER_ID": "x", "KINGBUS_UPSTREAM": "x,y", "KINGBUS_LOG_FORMAT": "x"]
+        let read = try configuration(["--insecure", "--server-id", "7", "--upstream", "mysql://r@db1:3306", "--log-format", "text"], wrong)
+        #expect(read.isInsecure && read.serverID == 7 && read.upstreamURLs == ["mysql://r@db1:3306"])
+    }
+
+    @Test(arguments: ["server-id", "leader-priority", "max-user-connections"])
+    func `a wrong number gets the same message from every source`(option: String) {
+        let typed = #expect(throws: NodeError.self) { try configuration(["--\(option)", "many"], [:]) }
+        let variable = "KINGBUS_" + option.uppercased().replacing("-", with: "_")
+        let inherited = #expect(throws: NodeError.self) { try configuration([], [variable: "many"]) }
+        #expect(typed?.exitCode == 64 && typed?.description.hasPrefix("--\(option) must be") == true)
+        #expect(typed?.description == inherited?.description)
+    }
+}
