@@ -60,6 +60,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", .upToNextMinor(from: "1.16.2")),
         .package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2")),
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.6")),
+        // SwiftPM passes the names of several traits to the compiler in a random order, so Hummingbird's defaults made builds compile it again.
         .package(url: "https://github.com/hummingbird-project/hummingbird", .upToNextMinor(from: "2.28.1"), traits: []),
         .package(url: "https://github.com/jpsim/Yams", .upToNextMinor(from: "6.2.2")),
         .package(url: "https://github.com/swift-server/async-http-client", .upToNextMinor(from: "1.37.0")),
@@ -253,10 +254,11 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-// scripts/test has the product optimised, as users build it: tests compute for less long, and meet what only an optimiser does. Packages that
-// depend on this one never see the flag.
+// scripts/test has the product optimised, as users build it: tests compute for less long, and meet what only an optimiser does. Modules that
+// only answer requests are left out, because optimising takes four times as long. Packages that depend on this one never see the flag.
 if Context.environment["KINGBUS_OPTIMISED"] == "1" {
-    for target in package.targets where target.type == .regular || target.type == .executable {
+    let unoptimised: Set = ["ClusterAPI", "NodeAdmin", "NodeStatus", "NodeOperations", "kingbus-node", "kingbus-ctl"]
+    for target in package.targets where (target.type == .regular || target.type == .executable) && !unoptimised.contains(target.name) {
         if target.name == "CChecksums" {
             target.cSettings = (target.cSettings ?? []) + [.unsafeFlags(["-O2"])]
         } else {

@@ -1,0 +1,51 @@
+# The build that scripts/demo and scripts/test share. A script sources this file in the root of the checkout.
+#
+# It is a debug build of a copy of the checkout, in the cache that all checkouts use. The other packages are never optimised, so they are compiled
+# only once. Kingbus's own modules are optimised for the tests, and for a demo after them.
+# shellcheck shell=bash
+
+cache=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}
+
+# Whether two files have the same content, and both or neither can be executed.
+are_equal() { cmp --silent -- "$1" "$2" && if [ -x "$1" ]; then [ -x "$2" ]; else [ ! -x "$2" ]; fi; }
+
+# copy_sources FOLDER: equal files are not written again, because SwiftPM builds a file again if its path or its time has changed.
+copy_sources() {
+    local file parts=(Package.swift README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md Sources Tests docs packaging scripts)
+    mkdir -p "$1"
+    while IFS= read -r -d '' file; do
+        [ -e "$file" ] || rm -- "$1/$file"
+    done < <(cd "$1" && find "${parts[@]}" -type f -print0 2>/dev/null)
+    # Tests take a folder in Sources for a module.
+    find "$1" -mindepth 1 -type d -empty -delete
+    while IFS= read -r -d '' file; do
+        are_equal "$file" "$1/$file" || cp --parents --preserve=mode -- "$file" "$1"
+    done < <(find "${parts[@]}" -type f -print0)
+    # It must not be in the checkout: swift test would run no tests.
+    cmp --silent scripts/XCTMain.swift "$1/XCTMain.swift" || cp scripts/XCTMain.swift "$1"
+}
+
+# begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder, and
+# flags to its options of swift build. A build that has tests stays optimised, because a change would compile all of them again.
+begin_build() {
+    local sources=$cache/sources
+    scratch=$cache/build
+    mkdir -p "$cache"
+    exec 8>"$cache/build.lock"
+    if ! flock --nonblock 8; then
+        echo "${0##*/}: another run uses $scratch, so this one builds in .build/whole"
+        scratch=$PWD/.build/whole sources=$PWD/.build/sources
+        mkdir -p .build
+        exec 8>.build/whole.lock
+        flock 8
+    fi
+    copy_sources "$sources"
+    unset KINGBUS_OPTIMISED
+    if [ "$1" = tests ] || [ -e "$scratch/debug/kingbusPackageTests.xctest" ]; then export KINGBUS_OPTIMISED=1; fi
+    # Whole modules without debug information take half of the processor time of swift build's defaults. A separate job for a module's interface
+    # would read all of its files a second time. Without the check of imports, a module could use any other that happens to be built already.
+    flags=(
+        --package-path "$sources" --scratch-path "$scratch" --disable-index-store -debug-info-format none
+        -Xswiftc -wmo -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -no-emit-module-separately-wmo --explicit-target-dependency-import-check error
+    )
+}
