@@ -197,6 +197,8 @@ let package = Package(
 
         // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
         module("TestSupport", ["Common", "LogFormat", "LogStore", "ObjectStore"], path: "Tests/TestSupport"),
+        // The layers of the sources, and the public declarations of the library.
+        tests("StructureTests", ["KingbusBinlog"], exclude: ["library.txt"]),
         // The library, with bytes that real servers have written.
         tests(
             "CommonTests",
