@@ -55,7 +55,7 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
         storeError = error
     }
 
-    /// The cause of an error that the readers of `Log` have thrown for a segment in the archive.
+    /// The cause of an error that the readers of `LogStore` have thrown for a segment in the archive.
     package init(reading error: LogError) {
         let place = error.offset.map { " (at byte \($0) of the segment)" } ?? ""
         self = error.cause as? ArchiveError ?? Self(error.code == .unsupported ? .newerFormat : .damaged, error.file, error.reason + place)

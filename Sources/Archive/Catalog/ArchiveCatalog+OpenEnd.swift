@@ -2,7 +2,7 @@ import Common
 import LogFormat
 import LogStore
 
-/// The beginning of a segment that the archive has only as pieces, open for reading with the readers of `Log`.
+/// The beginning of a segment that the archive has only as pieces, open for reading with the readers of `LogStore`.
 package struct ArchivedTail: Sendable {
     /// Its file is ``file``.
     package let segment: Segment

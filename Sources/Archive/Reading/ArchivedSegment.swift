@@ -2,7 +2,7 @@ import LogFormat
 import LogStore
 import ObjectStore
 
-/// A closed segment in the archive, open for reading with the readers of `Log`.
+/// A closed segment in the archive, open for reading with the readers of `LogStore`.
 package struct ArchivedSegment: Sendable {
     package let name: SegmentName
     package let trailer: SegmentTrailer
