@@ -2,11 +2,19 @@ import Common
 import Foundation
 
 /// A folder that is removed with the last reference to it.
-public final class TemporaryFolder {
+public final class TemporaryFolder: Sendable {
     public let url: URL
+    /// Without a slash at its end.
+    package let path: String
 
-    public init() throws {
-        url = FileManager.default.temporaryDirectory.appending(path: "kingbus-files-\(UUID().uuidString)")
+    public convenience init() throws {
+        try self.init("kingbus-files-\(UUID().uuidString)", in: FileManager.default.temporaryDirectory)
+    }
+
+    /// - Parameter name: of the new folder in `parent`.
+    package init(_ name: String, in parent: URL) throws {
+        url = parent.appending(path: name)
+        path = url.path(percentEncoded: false)
         try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
     }
 
@@ -20,6 +28,18 @@ public final class TemporaryFolder {
         try Data(bytes).write(to: url.appending(path: name))
         return path(name)
     }
+
+    /// Writes a text into a file, and returns its path.
+    package func write(_ text: String, to name: String) throws -> String { try write(Array(text.utf8), name) }
+
+    /// Writes a text into a file that only its owner can read, and returns its path.
+    package func writePrivate(_ text: String, to name: String) throws -> String {
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: try write(text, to: name))
+        return path(name)
+    }
+
+    /// The text of a file; empty if it cannot be read.
+    package func text(_ name: String) -> String { (try? String(contentsOfFile: path(name), encoding: .utf8)) ?? "" }
 
     public func bytes(_ name: String) throws -> [UInt8] { [UInt8](try Data(contentsOf: url.appending(path: name))) }
 

@@ -9,11 +9,12 @@ extension IntegrationTests {
         )
         func checked() async throws {
             try await Promtool.checkFiles()
-            let servers = try await FailoverServers.start()
+            let servers = try await Site.forFailover()
             let nodes = servers.cluster.nodes
             try await servers.cluster.control("consumers", "add", "kingbus")
             let names = [
-                "kingbus_server_primary{server=\"\(try await servers.settle())\"} 1", "kingbus_consumer_connected{consumer=\"kingbus\"} ",
+                "kingbus_server_primary{server=\"\(try await servers.settleServers())\"} 1",
+                "kingbus_consumer_connected{consumer=\"kingbus\"} ",
             ]
             for node in nodes {
                 var metrics = ""
@@ -35,7 +36,7 @@ extension IntegrationTests {
                     try await node.report().alerts.contains { $0.code == "server_unsuitable" }
                 }
             }
-            let fired = try await AlertServers.wait(for: ["KingbusNeedsAttention", "KingbusReplicaGone"], at: nodes, since: healthy)
+            let fired = try await Site.wait(for: ["KingbusNeedsAttention", "KingbusReplicaGone"], at: nodes, since: healthy)
             #expect(fired["KingbusNeedsAttention"]?.contains("Kingbus reports server_unsuitable.") == true, "\(fired)")
         }
     }

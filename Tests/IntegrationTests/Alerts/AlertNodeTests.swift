@@ -10,7 +10,7 @@ extension IntegrationTests {
         func certificate() async throws {
             let files = try TemporaryFolder("certificate")
             try await makeCertificate(in: files, daysAgo: 0, days: 10)
-            let flags = ["--mysql-tls-cert", files.file("cert.pem"), "--mysql-tls-key", files.file("key.pem"), "--min-free", "1MiB"]
+            let flags = ["--mysql-tls-cert", files.path("cert.pem"), "--mysql-tls-key", files.path("key.pem"), "--min-free", "1MiB"]
             let node = try await NodeProcess.start(upstreamPort: nil, flags: flags)
             let healthy = await Scrape(of: [node])
             // The node has no upstream, so this rule fires.
@@ -18,7 +18,7 @@ extension IntegrationTests {
 
             try await makeCertificate(in: files, daysAgo: 300, days: 10)
             node.signal(SIGHUP)
-            let fired = try await AlertServers.wait(
+            let fired = try await Site.wait(
                 for: ["KingbusCertificateExpires", "KingbusNeedsAttention"], at: [node], since: healthy)
             #expect(
                 fired["KingbusCertificateExpires"]?.contains("The certificate of --mysql-tls-cert on n1 expires in 9d ") == true, "\(fired)"

@@ -60,7 +60,7 @@ private struct Browser: Sendable {
         let json = try JSONSerialization.data(withJSONObject: body)
         let answer: Data
         if let space {
-            answer = try NamespaceClient(in: space, port: UInt16(port)).post(path, String(decoding: json, as: UTF8.self)).body
+            answer = try NamespaceClient(in: space, port: port).request("POST", path, String(decoding: json, as: UTF8.self)).body
         } else {
             guard let url = URL(string: "http://127.0.0.1:\(port)\(path)") else { throw CommandFailed(description: "\(path) is no path") }
             var request = URLRequest(url: url, timeoutInterval: 60)
@@ -75,8 +75,8 @@ private struct Browser: Sendable {
 extension IntegrationTests.AlertRules {
     @Test("the live page shows a killed node, a disk that stands still and a replica that falls behind", .enabled(if: isLongRun))
     func page() async throws {
-        let servers = try AlertServers.current
-        try await servers.settle()
+        let servers = try Site.current
+        try await servers.settleAlerts()
         let leader = try await servers.cluster.waitForLeader()
         let others = servers.cluster.others(than: leader.name)
         try await Browser.show(leader.adminURL + "/") { page in
@@ -84,7 +84,7 @@ extension IntegrationTests.AlertRules {
             await others[0].kill()
             try await page.expect("no answer for")
             try await others[0].start()
-            try await servers.settle()
+            try await servers.settleAlerts()
             try await eventually("the page to be quiet") { try await page.text().contains("All is well") }
 
             try servers.disk.begin(others[1].name)
@@ -92,10 +92,10 @@ extension IntegrationTests.AlertRules {
             try await page.expect("no answer from its disk for")
             try servers.disk.end(others[1].name)
 
-            servers.signalReplica(SIGSTOP)
+            servers["replica"].signal(SIGSTOP)
             try await servers.write(rows: 24, secondsAgo: 60)
             try await page.expect("The replica repl@127.0.0.1 is")
-            servers.signalReplica(SIGCONT)
+            servers["replica"].signal(SIGCONT)
         }
     }
 }
@@ -103,15 +103,15 @@ extension IntegrationTests.AlertRules {
 extension IntegrationTests.NetworkFaults {
     @Test("the live page shows a node that is cut off from the others", .enabled(if: isLongRun))
     func page() async throws {
-        let cluster = try await NamespaceCluster.current()
-        let leader = try cluster.leader()
-        let other = (leader + 1) % cluster.nodes.count
-        try await Browser.show("http://127.0.0.1:8707/", in: cluster.nodes[leader].machine.space) { page in
+        let site = try await Site.repaired()
+        let leader = try await site.leaderIndex()
+        let other = (leader + 1) % site.cluster.nodes.count
+        try await Browser.show(site.cluster.nodes[leader].adminURL + "/", in: site.cluster.nodes[leader].machine?.space) { page in
             try await eventually("the page to be quiet") { try await page.text().contains("All is well") }
-            try await cluster.network.apply([.partition], to: other)
+            try await site.network.apply([.partition], to: other)
             try await page.expect("no answer for")
-            try await cluster.network.apply([], to: other)
+            try await site.network.apply([], to: other)
         }
-        try await cluster.settle()
+        try await site.settleNodes()
     }
 }

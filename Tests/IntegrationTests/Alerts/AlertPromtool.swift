@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Prometheus's own checker of metrics and rules.
 ///
@@ -90,7 +91,7 @@ enum Promtool {
             ],
         ]
         let folder = try TemporaryFolder("rules")
-        let file = folder.file("test.yml")
+        let file = folder.path("test.yml")
         // promtool does not know "\/".
         try JSONSerialization.data(withJSONObject: test, options: .withoutEscapingSlashes).write(to: URL(filePath: file))
         let result = try await Command.run(try await prepared.value, ["test", "rules", file])

@@ -6,15 +6,15 @@ extension IntegrationTests {
     /// Each rule of `packaging/prometheus` fires on the metrics of nodes that are in the state for which it was written, and not before.
     ///
     /// Each test waits until the servers have settled after the one before.
-    @Suite("Alert rules", .serialized, .alertServers) struct AlertRules {
+    @Suite("Alert rules", .serialized, .site { try await Site.forAlerts() }) struct AlertRules {
         @Test("nodes that end one after the other are reported, then a cluster without a leader, and then one of which no node answers")
         func nodesEnd() async throws {
-            let servers = try AlertServers.current
+            let servers = try Site.current
             let cluster = servers.cluster
-            try await servers.settle()
+            try await servers.settleAlerts()
             // The first failure must not cause an election.
             if try await cluster.waitForLeader().name == "n3" { try await cluster.control("leader", "transfer", "n1") }
-            let healthy = try await servers.settle()
+            let healthy = try await servers.settleAlerts()
             await cluster["n3"].kill()
             var one: [String: String] = [:]
             // On a busy machine there may be an election for another reason.
@@ -33,8 +33,8 @@ extension IntegrationTests {
 
         @Test("an upstream that is stopped is reported")
         func upstreamStops() async throws {
-            let servers = try AlertServers.current
-            let healthy = try await servers.settle()
+            let servers = try Site.current
+            let healthy = try await servers.settleAlerts()
             try await servers.cluster.control("upstream", "stop", "--yes")
             try await servers.wait(for: ["KingbusNotReading"], since: healthy)
             try await servers.cluster.control("upstream", "start")
@@ -42,8 +42,8 @@ extension IntegrationTests {
 
         @Test("disks of a majority that stand still are reported as slow, with the commits, and with the events that wait for them")
         func disksAreSlow() async throws {
-            let servers = try AlertServers.current
-            try await servers.settle()
+            let servers = try Site.current
+            try await servers.settleAlerts()
             let followers = servers.cluster.others(than: try await servers.cluster.waitForLeader().name)
             let slow: Set = ["KingbusSlowDisk", "KingbusSlowCommits"]
             var before = await Scrape(of: servers.cluster.nodes)
@@ -76,11 +76,11 @@ extension IntegrationTests {
 
         @Test("a replica that receives slowly is reported, and a consumer only when the log that is kept for it nearly reaches its limit")
         func readersAreBehind() async throws {
-            let servers = try AlertServers.current
+            let servers = try Site.current
             let cluster = servers.cluster
             try await cluster.control("consumers", "add", "late")
-            let healthy = try await servers.settle()
-            servers.signalReplica(SIGSTOP)
+            let healthy = try await servers.settleAlerts()
+            servers["replica"].signal(SIGSTOP)
             // More than the buffers of a connection hold.
             try await servers.write(rows: 24, secondsAgo: 600)
             let behind = try await servers.wait(for: ["KingbusReplicaBehind"], since: healthy)
@@ -93,16 +93,16 @@ extension IntegrationTests {
             try await cluster.control("retention", "set", "--retain-bytes", "1MiB", "--yes")
             try await servers.wait(for: ["KingbusConsumerBehind"], since: healthy)
 
-            servers.signalReplica(SIGCONT)
+            servers["replica"].signal(SIGCONT)
             try await cluster.control("consumers", "remove", "late", "--yes")
             try await cluster.control("retention", "set", "--retain-bytes", "none")
         }
 
         @Test("five changes of the leader within an hour are reported, and four are not")
         func leaderChanges() async throws {
-            let servers = try AlertServers.current
+            let servers = try Site.current
             let cluster = servers.cluster
-            let healthy = try await servers.settle()
+            let healthy = try await servers.settleAlerts()
             var hour = [Promtool.Stretch.held(healthy, minutes: 60)]
             var changes = 0.0
             // On a busy machine a change may cause another one.
@@ -124,20 +124,20 @@ extension IntegrationTests {
 
         @Test("nodes with different releases are reported after a day")
         func releases() async throws {
-            let servers = try AlertServers.current
-            let healthy = try await servers.settle()
+            let servers = try Site.current
+            let healthy = try await servers.settleAlerts()
             let mixed = healthy.with(release: "0.0.1", at: "n2")
             #expect(try await Promtool.alerts(after: [.held(mixed, minutes: 1500)]).keys.sorted() == ["KingbusMixedReleases"])
         }
 
         @Test("a member that the leader hears, but cannot connect to, is reported", .enabled(if: isLongRun))
         func memberIsOneWay() async throws {
-            let servers = try AlertServers.current
+            let servers = try Site.current
             let cluster = servers.cluster
-            let healthy = try await servers.settle()
+            let healthy = try await servers.settleAlerts()
             let leader = try await cluster.waitForLeader()
             let port = FreePort.next()
-            let link = try ServerLink(to: port)
+            let link = try Link(to: port)
             let flags = ["--join", leader.adminURL, "--secret-file", cluster.secretFile, "--peer-advertise", "127.0.0.1:\(link.port)"]
             let member = try NodeProcess("n4", upstreamPort: nil, as: .init(), peerPort: port, flags: flags)
             try await member.start()

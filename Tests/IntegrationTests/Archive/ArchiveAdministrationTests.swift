@@ -7,7 +7,7 @@ extension IntegrationTests {
     @Suite("Archive administration", .serialized) struct ArchiveAdministration {
         @Test("a single node archives with a key that stays secret, stock tools read the objects, and they replace its damaged files")
         func singleNode() async throws {
-            let archived = try await ArchivedCluster.prepare(place: try await ArchivePlace().encrypted(), flags: ["--log-level", "debug"])
+            let archived = try await Site.forArchive(place: try await ArchivePlace().encrypted(), flags: ["--log-level", "debug"])
             let (cluster, node, keyFile) = (archived.cluster, archived.cluster["n1"], try #require(archived.place.keyFile))
             try await cluster.startAll()
             try await archived.write(megabytes: 3)
@@ -45,7 +45,7 @@ extension IntegrationTests {
             let files = Array(try node.segmentFiles.prefix(2))
             let contents = try files.map { try Data(contentsOf: URL(filePath: $0)) }
             try await node.stop()
-            try ArchivedCluster.damage(files[0])
+            try FileManager.default.damage(files[0])
             try FileManager.default.removeItem(atPath: files[1])
             try await node.start()
             try await eventually("both files to be replaced") {
@@ -62,7 +62,7 @@ extension IntegrationTests {
 
         @Test("a consumer loses its events only by the archive's retention", .enabled(if: isLongRun))
         func consumers() async throws {
-            let archived = try await ArchivedCluster.start(nodes: 3)
+            let archived = try await Site.withArchive(nodes: 3)
             let cluster = archived.cluster
             try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
             try await archived.write(megabytes: 5)
@@ -84,7 +84,7 @@ extension IntegrationTests {
 
         @Test("the keys outlast a change of the secret, and a new key does not replace the old one", .enabled(if: isLongRun))
         func secretAndKeyChange() async throws {
-            let archived = try await ArchivedCluster.start(place: try await ArchivePlace().encrypted())
+            let archived = try await Site.withArchive(place: try await ArchivePlace().encrypted())
             let (cluster, node) = (archived.cluster, archived.cluster["n1"])
             try await archived.write(megabytes: 2)
             try await archived.waitUntilHealthy()
@@ -109,7 +109,7 @@ extension IntegrationTests {
             "a cluster of release 0.4.0 gets an archive once its last node is upgraded, and it has the old segments",
             .enabled(if: isLongRun && oldBuild != nil, "needs the long run, and release 0.4.0 in KINGBUS_OLD_BUILD"))
         func rollingUpgrade() async throws {
-            let archived = try await ArchivedCluster.prepare(nodes: 3)
+            let archived = try await Site.forArchive(nodes: 3)
             let (cluster, old) = (archived.cluster, try #require(Self.oldBuild))
             let processes = try cluster.nodes.map { try $0.launch(old + "/kingbus-node") }
             for (node, process) in zip(cluster.nodes, processes) { try await node.waitUntilReady(process) }

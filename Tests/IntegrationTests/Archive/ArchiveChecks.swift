@@ -16,11 +16,11 @@ struct ArchiveStatus: Decodable {
 }
 
 /// What the tests of the archive's administration and failures look at.
-extension ArchivedCluster {
+extension Site {
     func archiveStatus() async throws -> ArchiveStatus {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
-        return try decoder.decode(ArchiveStatus.self, from: try await tryControl("archive", "status", "--output", "json").output)
+        return try decoder.decode(ArchiveStatus.self, from: try await cluster.tryControl(["archive", "status", "--output", "json"]).output)
     }
 
     /// Waits until the first running node has an alert with this code.
@@ -28,12 +28,6 @@ extension ArchivedCluster {
     func waitForAlert(_ code: String, within deadline: Duration = .seconds(180)) async throws -> NodeReport.Alert {
         let report = try await cluster.running[0].waitToReport(code, within: deadline) { $0.alerts.contains { $0.code == code } }
         return try #require(report.alerts.first { $0.code == code })
-    }
-
-    /// Waits until the running nodes have all transactions of the primary.
-    func waitUntilCommitted() async throws {
-        let executed = try await primary.executedGTIDSet()
-        for node in cluster.running { try await node.waitToReport(executed) { $0.executedGTIDSet == executed } }
     }
 
     /// Waits until all transactions are archived, all closed segments are recorded, and no node has an alert.
@@ -47,8 +41,7 @@ extension ArchivedCluster {
 
     /// Runs kingbus-ctl, which must fail with a message that contains a text.
     func expectRefusal(_ arguments: [String], naming text: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
-        let addresses = cluster.running.map(\.adminURL).joined(separator: ",")
-        let result = try await Command.run(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses])
+        let result = try await cluster.tryControl(arguments)
         #expect(result.status != .code(0) && result.errors.contains(text), "\(arguments): \(result.errors)", sourceLocation: sourceLocation)
     }
 
@@ -69,16 +62,5 @@ extension ArchivedCluster {
                 "--read-from-remote-source=BINLOG-DUMP-GTIDS", "--host=127.0.0.1", "--port=\(node.mysqlPort)", "--user=\(account.name)",
                 "--get-server-public-key", "--base64-output=DECODE-ROWS", "--to-last-log", "",
             ], environment: ["MYSQL_PWD": account.password])
-    }
-
-    /// Changes one byte in the middle of a file.
-    static func damage(_ path: String) throws {
-        let file = try FileHandle(forUpdating: URL(filePath: path))
-        let middle = try file.seekToEnd() / 2
-        try file.seek(toOffset: middle)
-        let byte = try #require(try file.read(upToCount: 1)?.first)
-        try file.seek(toOffset: middle)
-        try file.write(contentsOf: [byte ^ 0x55])
-        try file.close()
     }
 }

@@ -5,12 +5,12 @@ import Testing
 extension IntegrationTests {
     /// What mysqlbinlog and replicas get from a node whose log begins in the archive, and with bounds in their user names.
     @Suite("Dumps from the archive", .serialized) struct ArchiveDumps {
-        private let archived: ArchivedCluster
+        private let archived: Site
         private let account = MySQLServer.Account()
         private var primary: MySQLServer { archived.primary }
         private var node: NodeProcess { archived.cluster.nodes[0] }
 
-        init() async throws { archived = try await ArchivedCluster.start() }
+        init() async throws { archived = try await Site.withArchive() }
 
         /// Runs mysqlbinlog, whatever its exit status.
         private func read(_ file: String = "binlog.000001", as user: String = "repl", _ options: [String] = []) async throws
@@ -142,7 +142,7 @@ extension IntegrationTests {
             let grown = try peakBytes() - before
             print("a dump of 1 GB from the archive has raised the node's peak memory by \(grown) bytes")
             #expect(grown < 16 << 20)
-            #expect(try FileHandle(forReadingFrom: URL(filePath: remote.file("binlog.000001"))).seekToEnd() > 1_000_000_000)
+            #expect(try FileHandle(forReadingFrom: URL(filePath: remote.path("binlog.000001"))).seekToEnd() > 1_000_000_000)
             try await Command.succeed("/usr/bin/diff", ["-r", local.path, remote.path])
         }
 
@@ -157,7 +157,7 @@ extension IntegrationTests {
         func othersAreServed() async throws {
             let store = try #require(try await TestStore.proxied())
             let place = try await ArchivePlace(store).encrypted()
-            let archived = try await ArchivedCluster.start(place: place)
+            let archived = try await Site.withArchive(place: place)
             let node = archived.cluster.nodes[0]
             try await archived.write(megabytes: 3)
             try await archived.primary.execute("FLUSH BINARY LOGS")

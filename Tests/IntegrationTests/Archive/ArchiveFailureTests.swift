@@ -22,7 +22,7 @@ extension IntegrationTests {
 
         @Test("nothing is written into a folder that is not mounted, nothing is purged meanwhile, and the alerts say what to do")
         func unmounted() async throws {
-            let archived = try await ArchivedCluster.start(nodes: 3, flags: ["--retain-bytes", "2MiB"])
+            let archived = try await Site.withArchive(nodes: 3, flags: ["--retain-bytes", "2MiB"])
             let cluster = archived.cluster
             try await archived.write(megabytes: 2)
             try await archived.waitUntilHealthy()
@@ -32,9 +32,11 @@ extension IntegrationTests {
             #expect(try await archived.waitForAlert("archive_unreachable").message.contains("timeline.json"))
             let behind = try await archived.waitForAlert("archive_behind")
             #expect(behind.message.contains("is full in about") && behind.hint.contains("--when-full purge"), "\(behind)")
-            #expect(try await archived.tryControl("archive", "status").status == .code(2))
+            #expect(try await archived.cluster.tryControl(["archive", "status"]).status == .code(2))
             let executed = try await archived.primary.executedGTIDSet()
-            #expect(try await archived.tryControl("wait", "--gtid", executed, "--for", "archive", "--timeout", "1s").status == .code(75))
+            #expect(
+                try await archived.cluster.tryControl(["wait", "--gtid", executed, "--for", "archive", "--timeout", "1s"]).status
+                    == .code(75))
             #expect(try await cluster.control("purge", "--keep-bytes", "1", "--yes").contains("held back by the archive"))
             for node in cluster.nodes { #expect(try node.segmentBytes > 6_000_000) }
             #expect(try await Promtool.alerts(after: [.held(await Scrape(of: cluster.nodes))])["KingbusArchiveBehind"] != nil)
@@ -48,7 +50,7 @@ extension IntegrationTests {
 
         @Test("an emptied archive begins again only by force, and a forced purge leaves a gap that is reported")
         func emptied() async throws {
-            let archived = try await ArchivedCluster.start()
+            let archived = try await Site.withArchive()
             let cluster = archived.cluster
             try await archived.write(megabytes: 2)
             try await archived.waitUntilHealthy()
@@ -75,7 +77,7 @@ extension IntegrationTests {
             "a full disk stops the node and loses nothing, until --when-full purge gives up as few segments as are needed",
             .enabled("needs to mount a file system") { await SmallDisk.isPermitted() })
         func fullDisk() async throws {
-            let archived = try await ArchivedCluster.prepare(flags: ["--min-free", "4MiB", "--retain-bytes", "2MiB"])
+            let archived = try await Site.forArchive(flags: ["--min-free", "4MiB", "--retain-bytes", "2MiB"])
             let (cluster, node) = (archived.cluster, archived.cluster["n1"])
             try FileManager.default.createDirectory(atPath: node.dataDirectory, withIntermediateDirectories: false)
             let disk = try await SmallDisk(on: node.dataDirectory, bytes: 24 << 20)
@@ -108,7 +110,7 @@ extension IntegrationTests {
 
         @Test("a cluster from a copy is paused and says so, cannot resume while the original writes, and harms nothing")
         func secondCluster() async throws {
-            let archived = try await ArchivedCluster.start()
+            let archived = try await Site.withArchive()
             let original = archived.cluster["n1"]
             try await archived.write(megabytes: 2)
             try await archived.purgeLocalLog()
@@ -154,18 +156,18 @@ extension IntegrationTests {
 
         @Test("a single node that returns to an older copy of its data finds newer objects, and pauses")
         func olderCopy() async throws {
-            let archived = try await ArchivedCluster.start()
+            let archived = try await Site.withArchive()
             let node = archived.cluster["n1"]
             try await archived.waitUntilHealthy()
             try await node.stop()
-            try FileManager.default.copyItem(atPath: node.dataDirectory, toPath: node.folder.file("copy"))
+            try FileManager.default.copyItem(atPath: node.dataDirectory, toPath: node.folder.path("copy"))
             try await node.start()
             try await archived.write(megabytes: 3)
             try await archived.waitUntilHealthy()
             try await node.stop()
             let objects = archived.place.files()
             try archived.cluster.wipe("n1")
-            try FileManager.default.moveItem(atPath: node.folder.file("copy"), toPath: node.dataDirectory)
+            try FileManager.default.moveItem(atPath: node.folder.path("copy"), toPath: node.dataDirectory)
             try await node.start()
             try await archived.waitForAlert("archive_paused")
             #expect(archived.place.files() == objects)
@@ -178,18 +180,18 @@ extension IntegrationTests {
 
         @Test("a dump ends at an object that cannot be read, the alert names it, and nothing is skipped", arguments: Harm.allCases)
         func unreadableObject(harm: Harm) async throws {
-            let archived = try await ArchivedCluster.start(place: try await ArchivePlace().encrypted())
+            let archived = try await Site.withArchive(place: try await ArchivePlace().encrypted())
             let node = archived.cluster["n1"]
             try await archived.write(megabytes: 4)
             try await archived.purgeLocalLog()
             let whole = try await archived.dumpEverything(from: node)
             let object = archived.place.files(containing: "/segments/")[2]
-            let saved = node.folder.file("object")
+            let saved = node.folder.path("object")
             try FileManager.default.copyItem(atPath: object, toPath: saved)
             let otherKey = try #require(try await archived.place.encrypted().keyFile)
             switch harm {
             case .missing: try FileManager.default.removeItem(atPath: object)
-            case .damaged: try ArchivedCluster.damage(object)
+            case .damaged: try FileManager.default.damage(object)
             case .otherKey:
                 let pipe = #"set -o pipefail; age -d -i "$1" <"$2" | age -e -i "$3" >"$4""#
                 try await Command.succeed("/bin/bash", ["-c", pipe, "-", archived.place.keyFile ?? "", saved, otherKey, object])

@@ -40,7 +40,7 @@ extension IntegrationTests {
         func totalLoss() async throws {
             async let starting = MySQLServer.start("replica")
             let store = try await TestStore.s3OrFolder()
-            let archived = try await ArchivedCluster.start(nodes: 3, place: try await ArchivePlace(store).encrypted())
+            let archived = try await Site.withArchive(nodes: 3, place: try await ArchivePlace(store).encrypted())
             let (primary, place) = (archived.primary, archived.place)
             try await archived.write(megabytes: 3)
             try await archived.purgeLocalLog()
@@ -60,14 +60,13 @@ extension IntegrationTests {
 
             let folder = try TemporaryFolder("restored")
             let (secret, password) = (
-                try folder.write(String(repeating: "5a", count: 32), to: "secret"), try folder.write(account.password, to: "pw")
+                try folder.writePrivate(String(repeating: "5a", count: 32), to: "secret"), try folder.write(account.password, to: "pw")
             )
-            try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: secret)
             let node = try NodeProcess("n1", upstreamPort: nil, as: account, flags: ["--secret-file", secret])
             let restored = try await restore(place, for: node)
             let executed = try GTIDSet(parsing: try await primary.executedGTIDSet())
             #expect(confirmed.isSubset(of: restored) && restored.isSubset(of: executed) && restored != executed)
-            _ = try node.launch()
+            try node.launch()
             try await eventually("the new secret to be in use") {
                 try await control(["users", "passwd", account.name, "--password-file", password], on: node)
                 return true
@@ -107,7 +106,7 @@ extension IntegrationTests {
             #expect(verified.errors.isEmpty, "\(verified.errors)")
             let undone = try GTIDSet(parsing: all).subtracting(restored)
             let arguments = ["--gtid", "\(undone)", "--schema", "mysql://root@127.0.0.1:\(primary.port)"]
-            let scripts = [folder.file("archive.sql"), folder.file("server.sql")]
+            let scripts = [folder.path("archive.sql"), folder.path("server.sql")]
             let flashback = try Repository.program("flashback")
             try await Command.succeed(flashback, arguments + [place.url] + place.options, output: scripts[0])
             try await Command.succeed(flashback, arguments + primary.binlogFiles, output: scripts[1])
@@ -120,7 +119,7 @@ extension IntegrationTests {
         @Test("a detached copy beside the running cluster is a source for pitr, and touches neither the primary nor the archive")
         func detached() async throws {
             async let starting = MySQLServer.start("spare")
-            let archived = try await ArchivedCluster.start()
+            let archived = try await Site.withArchive()
             let primary = archived.primary
             try await archived.write(megabytes: 3)
             let (before, tables) = (try await primary.executedGTIDSet(), try await primary.tableChecksums("shop"))

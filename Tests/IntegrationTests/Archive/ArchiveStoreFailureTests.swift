@@ -10,12 +10,12 @@ extension IntegrationTests {
     struct ArchiveStoreFailures {
         private let store: TestStore
         private let proxy: FaultProxy
-        private let archived: ArchivedCluster
+        private let archived: Site
 
         init() async throws {
             store = try #require(try await TestStore.proxied())
             proxy = try #require(store.proxy)
-            archived = try await ArchivedCluster.prepare(nodes: 3, place: try ArchivePlace(store), flags: ["--retain-bytes", "2MiB"])
+            archived = try await Site.forArchive(nodes: 3, place: try ArchivePlace(store), flags: ["--retain-bytes", "2MiB"])
             try await archived.cluster.startAll()
         }
 
@@ -64,7 +64,7 @@ extension IntegrationTests {
             try await archived.write(megabytes: 5)
             try await archived.waitUntilCommitted()
             // This one needs the store, and the others must not wait for it.
-            async let waiting = archived.tryControl("archive", "set", "--credentials-file", store.credentialsFile ?? "")
+            async let waiting = archived.cluster.tryControl(["archive", "set", "--credentials-file", store.credentialsFile ?? ""])
             try await cluster.control("archive", "set", "--interval", "2s")
             #expect(try await cluster.control("purge", "--keep-bytes", "1", "--yes").contains("held back by the archive"))
             #expect(try await waiting.status == .code(1))
@@ -96,8 +96,8 @@ extension IntegrationTests {
                         // The command fails, but only after the archive is in the settings.
                         try await eventually("the archive to be set") {
                             let place = archived.place
-                            _ = try await archived.tryControl(
-                                "archive", "set", place.url, "--interval", "1s", "--credentials-file", place.credentialsFile ?? "")
+                            _ = try await archived.cluster.tryControl(
+                                ["archive", "set", place.url, "--interval", "1s", "--credentials-file", place.credentialsFile ?? ""])
                             return try await archived.archiveStatus().state != "off"
                         }
                     }

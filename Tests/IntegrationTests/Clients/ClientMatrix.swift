@@ -44,7 +44,7 @@ struct ClientMatrix {
         ok, ends    ends with its connection, as it does at a MySQL server: had all rows when it was started again
         """
 
-    private let cluster: NamespaceCluster
+    private let site: Site
     private let clients: [any MatrixClient]
     private var cells: [[Event: Cell]]
     private var rows: MatrixRows
@@ -52,26 +52,26 @@ struct ClientMatrix {
     private var faults: [String] = []
 
     /// The node from which all clients read while it is available.
-    private var home: NamespaceNode { cluster.nodes[0] }
+    private var home: NodeProcess { site.cluster.nodes[0] }
     /// The node from which clients read while `home` is not available.
-    private var other: NamespaceNode { cluster.nodes[1] }
+    private var other: NodeProcess { site.cluster.nodes[1] }
 
     /// Starts the servers and all clients.
     init() async throws {
-        let cluster = try await NamespaceCluster.start()
-        self.cluster = cluster
-        let replicas = try await isLongRun ? ReplicaClient.all(of: cluster) : ReplicaClient.some(of: cluster)
-        let tools = try await MysqlbinlogClient.all(of: cluster) + LoginClient.all(of: cluster)
-        clients = replicas + tools + (isLongRun ? try await InstalledClients.all(of: cluster) : [])
+        let site = try await Site.onMachines()
+        self.site = site
+        let replicas = try await isLongRun ? ReplicaClient.all(of: site) : ReplicaClient.some(of: site)
+        let tools = try await MysqlbinlogClient.all(of: site) + LoginClient.all(of: site)
+        clients = replicas + tools + (isLongRun ? try await InstalledClients.all(of: site) : [])
         cells = clients.map { _ in [:] }
-        rows = try await MatrixRows(on: cluster.primary)
+        rows = try await MatrixRows(on: site.primary)
         try await waitForRows(at: home)
         for client in clients { try await client.start(at: home) }
     }
 
     /// Lets something happen, writes rows, and waits until every client has them.
     mutating func pass(_ event: Event) async throws {
-        let primary = cluster.primary
+        let primary = site.primary
         if event.takesNode { await gatherReplicas() }
         switch event {
         case .none:
@@ -91,7 +91,7 @@ struct ClientMatrix {
             try await primary.execute("FLUSH BINARY LOGS")
         case .leaderKill:
             try await eventually("\(home.name) to lead") {
-                try home.client().post("/v1/leader/transfer", #"{"to": "\#(home.name)"}"#).status == 200
+                try await home.request("POST", "/v1/leader/transfer", #"{"to": "\#(home.name)"}"#).status == 200
             }
             await home.kill()
             try await receiveElsewhere(event)
@@ -100,17 +100,17 @@ struct ClientMatrix {
             try await home.stop()
             try home.launch()
         case .cutOff:
-            let connections = Set(try home.report().replicas.map(\.id))
-            try await cluster.network.apply([.partition], to: 0)
+            let connections = Set(try await home.report().replicas.map(\.id))
+            try await site.network.apply([.partition], to: 0)
             try await receiveElsewhere(event)
             do {
                 try await eventually("\(home.name), which was cut off, to end the connections of all that read from it") {
-                    try connections.isDisjoint(with: home.report().replicas.map(\.id))
+                    try await connections.isDisjoint(with: home.report().replicas.map(\.id))
                 }
             } catch { faults.append("\(error)") }
-            try await cluster.network.apply([], to: 0)
+            try await site.network.apply([], to: 0)
         }
-        if event.takesNode { try await cluster.settle() }
+        if event.takesNode { try await site.settleNodes() }
         try await rows.write(on: primary)
         try await waitForRows(at: home)
         await receive(event, from: home) { _ in true }
@@ -128,17 +128,13 @@ struct ClientMatrix {
 
     /// Writes a row while `home` is not available, and waits until the clients that can read from other nodes have it.
     private mutating func receiveElsewhere(_ event: Event) async throws {
-        try await rows.write(on: cluster.primary)
+        try await rows.write(on: site.primary)
         try await waitForRows(at: other)
         await receive(event, from: other) { $0.takesOtherNodes }
     }
 
-    private func waitForRows(at node: NamespaceNode) async throws {
-        do {
-            try await eventually("\(node.name) to have all rows") {
-                try node.report().executedGTIDSet == rows.executed
-            }
-        } catch { throw CommandFailed(description: "\(error)\n\(cluster.ends)") }
+    private func waitForRows(at node: NodeProcess) async throws {
+        try await node.waitToReport("all rows") { $0.executedGTIDSet == rows.executed }
     }
 
     /// Whether a client is tested after an event. A login can only have another result if the node has new keys, as after a restart. The long run
@@ -148,7 +144,7 @@ struct ClientMatrix {
     }
 
     /// Waits until the chosen clients have all rows, and records the result of each in its cell.
-    private mutating func receive(_ event: Event, from node: NamespaceNode, _ isChosen: (any MatrixClient) -> Bool) async {
+    private mutating func receive(_ event: Event, from node: NodeProcess, _ isChosen: (any MatrixClient) -> Bool) async {
         let chosen = clients.indices.filter {
             isChosen(clients[$0]) && Self.matters(clients[$0], event) && cells[$0][event]?.problem == nil
         }
@@ -166,7 +162,7 @@ struct ClientMatrix {
     }
 
     private static func cell(
-        of client: any MatrixClient, _ event: Event, _ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration
+        of client: any MatrixClient, _ event: Event, _ rows: MatrixRows, from node: NodeProcess, within deadline: Duration
     ) async -> Cell {
         if client is AbsentClient { return .absent }
         do {
@@ -178,7 +174,7 @@ struct ClientMatrix {
 
     /// Expects the primary's rows on every replica that has no failed cell.
     func expectEqualTables() async throws {
-        let checksums = try await cluster.primary.tableChecksums("clients")
+        let checksums = try await site.primary.tableChecksums("clients")
         #expect(checksums.count == 1)
         for (client, cells) in zip(clients, cells) where cells.values.allSatisfy({ $0.problem == nil }) {
             guard let replica = client as? ReplicaClient else { continue }

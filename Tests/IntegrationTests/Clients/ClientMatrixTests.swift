@@ -2,8 +2,7 @@ import Testing
 
 extension IntegrationTests {
     /// Replicas, tools and change-data clients, without any setting that is special to Kingbus.
-    @Suite("Clients", .serialized, .enabled("needs root, network namespaces and iptables") { await NamespaceNetwork.isPermitted() })
-    struct Clients {
+    @Suite("Clients", .serialized, .needsNamespaces) struct Clients {
         @Test("whatever reads from MySQL gets all rows from a node, through all that happens to the upstream and to nodes")
         func matrix() async throws {
             let clock = ContinuousClock()

@@ -9,7 +9,7 @@ extension IntegrationTests {
                 print("python-mysql-replication is not installed: its tests were not run")
                 return
             }
-            let primary = try await MySQLServer.start("primary", options: TrafficServers.quickOptions + ["--binlog-row-metadata=FULL"])
+            let primary = try await MySQLServer.start("primary", options: MySQLServer.quickOptions + ["--binlog-row-metadata=FULL"])
             try await primary.create()
             let account = MySQLServer.Account()
             try await primary.execute("SET sql_log_bin = 0; GRANT ALL ON *.* TO \(account.name)@'127.0.0.1'")

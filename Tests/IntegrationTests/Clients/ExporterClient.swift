@@ -20,24 +20,24 @@ final class ExporterClient: MatrixClient {
         folder = try TemporaryFolder("exporter")
     }
 
-    func start(at node: NamespaceNode) async throws {
+    func start(at node: NodeProcess) async throws {
         let account = MySQLServer.Account()
         let options = try folder.write(
             """
             [client]
-            host=\(node.machine.address)
-            port=\(NamespaceNode.mysqlPort)
+            host=\(node.address)
+            port=\(node.mysqlPort)
             user=\(account.name)
             password=\(account.password)
 
             """, to: "client.cnf")
         let (executable, arguments) = NetworkNamespace.command(
             executable, ["--config.my-cnf=\(options)", "--web.listen-address=127.0.0.1:\(port)", "--collect.binlog_size"], in: space)
-        let child = try ChildProcess(executable, arguments, standardError: folder.file("errors"))
+        let child = try ChildProcess(executable, arguments, standardError: folder.path("errors"))
         process.withLock { $0 = child }
     }
 
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool {
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool {
         let number = rows.file.split(separator: ".").last.flatMap { Int($0) } ?? 0
         let wanted = ["mysql_up 1", "mysql_exporter_last_scrape_error 0", "mysql_binlog_file_number \(number)"]
         // With HTTP 1.0, the server closes the connection after its answer, so `cat` ends.
@@ -51,7 +51,7 @@ final class ExporterClient: MatrixClient {
                 return missing.isEmpty
             }
         } catch {
-            let errors = (try? String(contentsOfFile: folder.file("errors"), encoding: .utf8)) ?? ""
+            let errors = folder.text("errors")
             throw CommandFailed(description: "\(error); missing: \(missing); \(errors.suffix(1000))")
         }
         return false

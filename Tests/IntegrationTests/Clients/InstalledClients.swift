@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Clients that `scripts/clients` downloads if it can.
 enum InstalledClients {
@@ -19,9 +20,9 @@ enum InstalledClients {
     }
 
     /// - Returns: all of them, with an `AbsentClient` for each that could not be fetched.
-    static func all(of cluster: NamespaceCluster) async throws -> [any MatrixClient] {
-        let space = cluster.network.primary.space
-        let snapshotPort = cluster.primary.port
+    static func all(of site: Site) async throws -> [any MatrixClient] {
+        let space = site.network.outside.space
+        let snapshotPort = site.primary.port
         let exporter = "\(try await prepared.value)/bin/mysqld_exporter"
 
         /// A client that is a Python script. Its arguments are the host, port and user of a node, and then `more`.
@@ -31,13 +32,13 @@ enum InstalledClients {
         ) async throws -> any MatrixClient {
             guard let python = try await Self.python(with: modules) else { return AbsentClient(name: name) }
             return ReaderClient(name, in: space, hasAll: hasAll) { node, folder in
-                let server = [node.machine.address, "\(NamespaceNode.mysqlPort)", MySQLServer.Account().name]
+                let server = [node.address, "\(node.mysqlPort)", MySQLServer.Account().name]
                 return (python, ["\(Self.scripts)/\(script).py"] + server + more(folder))
             }
         }
         let hasRows: @Sendable (MatrixRows, TemporaryFolder) throws -> Bool = { try $0.areAll(in: $1) }
         let hasSet: @Sendable (MatrixRows, TemporaryFolder) throws -> Bool = { rows, folder in
-            try String(contentsOfFile: folder.file("output"), encoding: .utf8).contains("\(rows.executed)\n")
+            try String(contentsOfFile: folder.path("output"), encoding: .utf8).contains("\(rows.executed)\n")
         }
         return [
             try await reader("python-mysql-replication by GTID", "read_rows", modules: "pymysqlreplication", hasAll: hasRows) { _ in
@@ -60,7 +61,7 @@ struct AbsentClient: MatrixClient {
     let name: String
     let takesOtherNodes = false
 
-    func start(at node: NamespaceNode) async throws {}
+    func start(at node: NodeProcess) async throws {}
 
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool { false }
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool { false }
 }

@@ -8,13 +8,13 @@ struct LoginClient: MatrixClient {
     private let options: [String]
     private let space: NetworkNamespace
 
-    func start(at node: NamespaceNode) async throws {}
+    func start(at node: NodeProcess) async throws {}
 
     /// MySQL's and MariaDB's clients, once for each of their authentication plugins that need only a password. The client tries that plugin first.
-    static func all(of cluster: NamespaceCluster) async throws -> [LoginClient] {
-        let space = cluster.network.primary.space
+    static func all(of site: Site) async throws -> [LoginClient] {
+        let space = site.network.outside.space
         let mysql = try await RealServers.program("mysql")
-        let mysqlPlugins = try await cluster.primary.value("SELECT @@plugin_dir")
+        let mysqlPlugins = try await site.primary.value("SELECT @@plugin_dir")
         let mariadb = try await MariaDBServer.program("mariadb")
         let mariadbPlugins = try await MariaDBServer.clientPlugins()
         func client(_ name: String, _ executable: String, _ folder: String, _ plugin: String, _ options: [String] = []) -> LoginClient {
@@ -39,12 +39,12 @@ struct LoginClient: MatrixClient {
         ]
     }
 
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool {
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool {
         let account = MySQLServer.Account()
         let (executable, arguments) = NetworkNamespace.command(
             executable,
             options + [
-                "--host=\(node.machine.address)", "--port=\(NamespaceNode.mysqlPort)", "--user=\(account.name)", "--batch",
+                "--host=\(node.address)", "--port=\(node.mysqlPort)", "--user=\(account.name)", "--batch",
                 "--skip-column-names", "--execute=SELECT GTID_SUBSET('\(rows.executed)', @@GLOBAL.gtid_executed)",
             ], in: space)
         let answer = try await Command.succeed(executable, arguments, environment: ["MYSQL_PWD": account.password], within: deadline)

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A client that reads from a node as it would from a MySQL server. It runs on the machine of the primary.
 protocol MatrixClient: Sendable {
@@ -8,14 +9,14 @@ protocol MatrixClient: Sendable {
     var takesOtherNodes: Bool { get }
 
     /// Begins to read from a node. A client that connects for each query does nothing here.
-    func start(at node: NamespaceNode) async throws
+    func start(at node: NodeProcess) async throws
 
     /// Waits until it has all rows.
     ///
     /// - Parameter node: the node to which a client connects if it connects for each query, or if it must be started again.
     /// - Returns: whether it had to be started again.
     /// - Throws: what is wrong, at the latest after `deadline`.
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool
 }
 
 /// The rows that the primary has committed so far, each in a transaction of its own.
@@ -52,7 +53,7 @@ struct MatrixRows: Sendable {
     func areAll(in folder: TemporaryFolder) throws -> Bool {
         var missing = (1...count).map { Data(Self.note($0).utf8) }
         for file in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
-            let data = try Data(contentsOf: URL(filePath: folder.file(file)))
+            let data = try Data(contentsOf: URL(filePath: folder.path(file)))
             missing.removeAll { data.range(of: $0) != nil }
         }
         return missing.isEmpty

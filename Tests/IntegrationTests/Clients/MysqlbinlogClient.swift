@@ -1,3 +1,5 @@
+import TestSupport
+
 /// mysqlbinlog, which reads all files of a server to the end of the last.
 struct MysqlbinlogClient: MatrixClient {
     let name: String
@@ -20,19 +22,19 @@ struct MysqlbinlogClient: MatrixClient {
             "mysqlbinlog \(isByGTID ? "by GTID" : "by position")\(isRaw ? " --raw" : "") \(follows ? "--stop-never" : "--to-last-log")"
         }
 
-        func arguments(_ node: NamespaceNode, _ folder: TemporaryFolder) -> [String] {
+        func arguments(_ node: NodeProcess, _ folder: TemporaryFolder) -> [String] {
             [
-                "--read-from-remote-source=BINLOG-DUMP-\(isByGTID ? "" : "NON-")GTIDS", "--host=\(node.machine.address)",
-                "--port=\(NamespaceNode.mysqlPort)", "--user=\(MySQLServer.Account().name)", "--connection-server-id=\(serverID)",
+                "--read-from-remote-source=BINLOG-DUMP-\(isByGTID ? "" : "NON-")GTIDS", "--host=\(node.address)",
+                "--port=\(node.mysqlPort)", "--user=\(MySQLServer.Account().name)", "--connection-server-id=\(serverID)",
                 follows ? "--stop-never" : "--to-last-log",
-            ] + (isRaw ? ["--raw", "--result-file=\(folder.path)/"] : ["--verbose", "--result-file=\(folder.file("text"))"])
+            ] + (isRaw ? ["--raw", "--result-file=\(folder.path)/"] : ["--verbose", "--result-file=\(folder.path("text"))"])
                 + ["binlog.000001"]
         }
     }
 
     /// One client for each remote mode.
-    static func all(of cluster: NamespaceCluster) async throws -> [any MatrixClient] {
-        let space = cluster.network.primary.space
+    static func all(of site: Site) async throws -> [any MatrixClient] {
+        let space = site.network.outside.space
         let executable = try await RealServers.program("mysqlbinlog")
         var clients: [any MatrixClient] = []
         for follows in [false, true] {
@@ -51,9 +53,9 @@ struct MysqlbinlogClient: MatrixClient {
         return clients
     }
 
-    func start(at node: NamespaceNode) async throws {}
+    func start(at node: NodeProcess) async throws {}
 
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool {
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool {
         let folder = try TemporaryFolder("mysqlbinlog")
         let (executable, arguments) = NetworkNamespace.command(executable, mode.arguments(node, folder), in: space)
         let password = MySQLServer.Account().password

@@ -5,7 +5,7 @@ import TestSupport
 /// A program that reads from one node until the connection ends, and writes what it reads to files of a folder.
 final class ReaderClient: MatrixClient {
     /// The command that starts the program. The program writes its files to the folder, which also has its standard output.
-    typealias Invocation = @Sendable (_ node: NamespaceNode, _ folder: TemporaryFolder) -> (executable: String, arguments: [String])
+    typealias Invocation = @Sendable (_ node: NodeProcess, _ folder: TemporaryFolder) -> (executable: String, arguments: [String])
 
     let name: String
     let takesOtherNodes = false
@@ -21,7 +21,7 @@ final class ReaderClient: MatrixClient {
         let process: ChildProcess
         let folder: TemporaryFolder
 
-        var errors: String { (try? String(contentsOfFile: folder.file("errors"), encoding: .utf8)) ?? "" }
+        var errors: String { folder.text("errors") }
     }
 
     init(
@@ -36,17 +36,17 @@ final class ReaderClient: MatrixClient {
         self.invocation = invocation
     }
 
-    func start(at node: NamespaceNode) async throws {
+    func start(at node: NodeProcess) async throws {
         let folder = try TemporaryFolder("reader")
         let program = invocation(node, folder)
         let (executable, arguments) = NetworkNamespace.command(program.executable, program.arguments, in: space)
         let process = try ChildProcess(
-            executable, arguments, environment: ["MYSQL_PWD": MySQLServer.Account().password], standardOutput: folder.file("output"),
-            standardError: folder.file("errors"))
+            executable, arguments, environment: ["MYSQL_PWD": MySQLServer.Account().password], standardOutput: folder.path("output"),
+            standardError: folder.path("errors"))
         run.withLock { $0 = Run(process: process, folder: folder) }
     }
 
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool {
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool {
         var wasStarted = false
         var ended: CommandFailed?
         do {

@@ -5,7 +5,7 @@ struct ReplicaClient: MatrixClient {
     let name: String
     let server: MySQLServer
     let takesOtherNodes: Bool
-    private let nodes: [NamespaceNode]
+    private let nodes: [NodeProcess]
     /// Options of `CHANGE REPLICATION SOURCE TO`.
     private let settings: [String]
     private let delaySeconds: Int
@@ -17,29 +17,29 @@ struct ReplicaClient: MatrixClient {
     private static let semiSyncOptions = ["--plugin-load-add=semisync_replica.so", "--rpl-semi-sync-replica-enabled=ON"]
 
     /// Replicas of all kinds. Some of them combine several kinds.
-    static func some(of cluster: NamespaceCluster) async throws -> [ReplicaClient] {
-        async let plain = ReplicaClient("plain", of: cluster)
+    static func some(of site: Site) async throws -> [ReplicaClient] {
+        async let plain = ReplicaClient("plain", of: site)
         async let many = ReplicaClient(
-            "semi-sync enabled, TLS, compressed, eight workers", of: cluster, options: semiSyncOptions + ["--replica-parallel-workers=8"],
+            "semi-sync enabled, TLS, compressed, eight workers", of: site, options: semiSyncOptions + ["--replica-parallel-workers=8"],
             settings: ["SOURCE_SSL = 1", "SOURCE_COMPRESSION_ALGORITHMS = 'zstd'"])
         async let positioned = ReplicaClient(
-            "by file and position, multi-source", of: cluster, settings: byPosition, takesOtherNodes: false, hasSecondSource: true)
-        async let delayed = ReplicaClient("delayed", of: cluster, delaySeconds: 1)
+            "by file and position, multi-source", of: site, settings: byPosition, takesOtherNodes: false, hasSecondSource: true)
+        async let delayed = ReplicaClient("delayed", of: site, delaySeconds: 1)
         return try await [plain, many, positioned, delayed]
     }
 
     /// One replica of each kind.
-    static func all(of cluster: NamespaceCluster) async throws -> [ReplicaClient] {
-        async let plain = ReplicaClient("plain", of: cluster)
-        async let semiSync = ReplicaClient("semi-sync enabled", of: cluster, options: semiSyncOptions)
-        async let compressed = ReplicaClient("compressed connection", of: cluster, settings: ["SOURCE_COMPRESSION_ALGORITHMS = 'zstd'"])
-        async let encrypted = ReplicaClient("TLS required", of: cluster, settings: ["SOURCE_SSL = 1"])
+    static func all(of site: Site) async throws -> [ReplicaClient] {
+        async let plain = ReplicaClient("plain", of: site)
+        async let semiSync = ReplicaClient("semi-sync enabled", of: site, options: semiSyncOptions)
+        async let compressed = ReplicaClient("compressed connection", of: site, settings: ["SOURCE_COMPRESSION_ALGORITHMS = 'zstd'"])
+        async let encrypted = ReplicaClient("TLS required", of: site, settings: ["SOURCE_SSL = 1"])
         // Not all at once: a server that starts needs a processor for more than a second.
         let first = try await [plain, semiSync, compressed, encrypted]
-        async let parallel = ReplicaClient("eight workers", of: cluster, options: ["--replica-parallel-workers=8"])
-        async let positioned = ReplicaClient("by file and position", of: cluster, settings: byPosition, takesOtherNodes: false)
-        async let delayed = ReplicaClient("delayed", of: cluster, delaySeconds: 1)
-        async let multiSource = ReplicaClient("multi-source", of: cluster, hasSecondSource: true)
+        async let parallel = ReplicaClient("eight workers", of: site, options: ["--replica-parallel-workers=8"])
+        async let positioned = ReplicaClient("by file and position", of: site, settings: byPosition, takesOtherNodes: false)
+        async let delayed = ReplicaClient("delayed", of: site, delaySeconds: 1)
+        async let multiSource = ReplicaClient("multi-source", of: site, hasSecondSource: true)
         return try await first + [parallel, positioned, delayed, multiSource]
     }
 
@@ -47,27 +47,26 @@ struct ReplicaClient: MatrixClient {
     ///
     /// - Parameter options: for mysqld.
     private init(
-        _ kind: String, of cluster: NamespaceCluster, options: [String] = [], settings: [String] = [], takesOtherNodes: Bool = true,
+        _ kind: String, of site: Site, options: [String] = [], settings: [String] = [], takesOtherNodes: Bool = true,
         delaySeconds: Int = 0, hasSecondSource: Bool = false
     ) async throws {
-        let space = cluster.network.primary.space
+        let space = site.network.outside.space
         name = "MySQL replica, \(kind)"
-        nodes = cluster.nodes
+        nodes = site.cluster.nodes
         self.settings = settings + ["SOURCE_DELAY = \(delaySeconds)"]
         self.delaySeconds = delaySeconds
         self.takesOtherNodes = takesOtherNodes
-        server = try await MySQLServer.start("replica", options: TrafficServers.quickOptions + options, in: space)
+        server = try await MySQLServer.start("replica", options: MySQLServer.quickOptions + options, in: space)
         isSemiSync = options.starts(with: Self.semiSyncOptions)
-        second = hasSecondSource ? try await MySQLServer.start("second", options: TrafficServers.quickOptions, in: space) : nil
+        second = hasSecondSource ? try await MySQLServer.start("second", options: MySQLServer.quickOptions, in: space) : nil
     }
 
-    func start(at node: NamespaceNode) async throws {
+    func start(at node: NodeProcess) async throws {
         if takesOtherNodes {
             let sources = [node] + nodes.filter { $0.name != node.name }
-            try await server.replicate(
-                fromAnyOf: sources.map { (host: $0.machine.address, port: NamespaceNode.mysqlPort) }, settings: settings)
+            try await server.replicate(fromAnyOf: sources, settings: settings)
         } else {
-            try await server.replicate(fromPort: NamespaceNode.mysqlPort, of: node.machine.address, settings: settings)
+            try await server.replicate(fromPort: node.mysqlPort, of: node.address, settings: settings)
         }
         if let second {
             try await second.create()
@@ -77,12 +76,12 @@ struct ReplicaClient: MatrixClient {
     }
 
     /// Lets the replica read from `node` again if it has changed to another one.
-    func failBack(to node: NamespaceNode) async throws {
+    func failBack(to node: NodeProcess) async throws {
         guard takesOtherNodes else { return }
         try await server.execute(
             """
             STOP REPLICA IO_THREAD FOR CHANNEL '';
-            CHANGE REPLICATION SOURCE TO SOURCE_HOST = '\(node.machine.address)' FOR CHANNEL '';
+            CHANGE REPLICATION SOURCE TO SOURCE_HOST = '\(node.address)' FOR CHANNEL '';
             START REPLICA IO_THREAD FOR CHANNEL ''
             """)
         try await eventually("\(name) to read from \(node.name)", within: .seconds(10)) {
@@ -91,7 +90,7 @@ struct ReplicaClient: MatrixClient {
         }
     }
 
-    func receive(_ rows: MatrixRows, from node: NamespaceNode, within deadline: Duration) async throws -> Bool {
+    func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool {
         var executed = rows.executed
         if let second {
             try await second.execute("INSERT INTO second.numbered VALUES ()")

@@ -7,7 +7,7 @@ extension IntegrationTests {
     /// Members that lack much of the log, or a part of it that is purged.
     @Suite("Members that are behind", .serialized) struct CatchUp {
         private func start(flags: [String] = []) async throws -> (MySQLServer, NodeCluster) {
-            let primary = try await MySQLServer.start("primary", options: TrafficServers.quickOptions)
+            let primary = try await MySQLServer.start("primary", options: MySQLServer.quickOptions)
             try await primary.create()
             try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT, note LONGBLOB)")
             return (primary, try await NodeCluster.start(upstreamPort: primary.port, flags: flags))

@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 
 /// Carries out the faults of a plan on a cluster. Records the time of each fault, and which replicas read from a node that it struck.
 ///
@@ -17,7 +16,7 @@ struct ClusterFaultInjector {
         let isStruck: [Bool]
     }
 
-    let servers: ClusterServers
+    let servers: Site
 
     func carryOut(_ plan: ClusterFaultPlan) async throws -> [Struck] {
         var struck: [Struck] = []
@@ -33,7 +32,7 @@ struct ClusterFaultInjector {
                 let target = try await aim(fault.kind, number)
                 let before = try leader.segmentBytes
                 committing = Task { [primary = servers.primary] in try await primary.execute(transaction.sql, within: .seconds(600)) }
-                try await waitUntilStored(before + bytes, on: leader)
+                try await leader.waitToStore(bytes: before + bytes)
                 struck.append(try await strike(fault, target))
             }
             if case .inside(let transaction, _) = fault.moment, transaction.isXA {
@@ -61,7 +60,7 @@ struct ClusterFaultInjector {
     /// - Returns: the fault, as soon as the nodes run again. They may not be ready yet.
     private func strike(_ fault: ClusterFaultPlan.Fault, _ target: Target) async throws -> Struck {
         let cluster = servers.cluster
-        let time = Self.now()
+        let time = UInt64(Date().timeIntervalSince1970 * 1e6)
         if fault.kind.isPause {
             for name in target.names { cluster.pause(name) }
             try await Task.sleep(for: fault.duration)
@@ -69,7 +68,7 @@ struct ClusterFaultInjector {
         } else {
             await cluster.kill(target.names)
             try await Task.sleep(for: fault.duration)
-            for name in target.names { _ = try cluster[name].launch() }
+            for name in target.names { try cluster[name].launch() }
         }
         return Struck(fault: fault, names: target.names, time: time, isStruck: target.isStruck)
     }
@@ -88,23 +87,5 @@ struct ClusterFaultInjector {
         async let second = replicas[1].sourcePort()
         async let third = replicas[2].sourcePort()
         return try await [first, second, third]
-    }
-
-    /// Checks more often than `eventually`. Between two checks of that, a fast node could store the whole transaction.
-    private func waitUntilStored(_ bytes: UInt64, on node: NodeProcess) async throws {
-        let clock = ContinuousClock()
-        let end = clock.now + .seconds(120)
-        while try node.segmentBytes < bytes {
-            guard clock.now < end else {
-                throw CommandFailed(description: "\(node.name) has not stored \(bytes) bytes in 120 s; \(servers.cluster.logs)")
-            }
-            try await clock.sleep(for: .milliseconds(1))
-        }
-    }
-
-    private static func now() -> UInt64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return UInt64(time.tv_sec) * 1_000_000 + UInt64(time.tv_nsec) / 1000
     }
 }

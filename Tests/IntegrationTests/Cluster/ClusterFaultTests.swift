@@ -11,21 +11,23 @@ extension IntegrationTests {
             let plan = ClusterFaultPlan.make()
             print(
                 "faults: KINGBUS_SEED=\(plan.seed), \(plan.faults.count) faults, big transactions of \(plan.bigBytes >> 20) MiB")
-            let servers = try await ClusterServers(flags: ["--segment-size", "64MiB"])
+            let servers = try await Site.withReplicas(flags: ["--segment-size", "64MiB"])
             let (primary, cluster) = (servers.primary, servers.cluster)
-            let numbered = try await KillTraffic.start(on: primary, seed: plan.seed)
+            let client = try await servers.mixedClient(seed: plan.seed)
             let shapes = Task { try await Self.sendShapes(plan, to: primary) }
             let clock = ContinuousClock()
             let began = clock.now
 
-            let struck = try await ClusterFaultInjector(servers: servers).carryOut(plan)
+            let (struck, ended, rounds) = try await client.write {
+                let struck = try await ClusterFaultInjector(servers: servers).carryOut(plan)
+                let ended = clock.now
+                shapes.cancel()
+                let rounds = try await shapes.value
+                try await cluster.waitUntilAllAreReady()
+                try await primary.execute("INSERT INTO kills.keyless VALUES (0, 'after all faults')")
+                return (struck, ended, rounds)
+            }
 
-            let ended = clock.now
-            shapes.cancel()
-            let rounds = try await shapes.value
-            try await cluster.waitUntilAllAreReady()
-            try await primary.execute("INSERT INTO kills.keyless VALUES (0, 'after all faults')")
-            try await numbered.stop()
             let stopped = clock.now
             try await servers.settle(within: .seconds(300))
             let settled = clock.now
@@ -35,7 +37,7 @@ extension IntegrationTests {
             // All nodes have the same events, so the normal run checks only one of them.
             for node in isLongRun ? cluster.nodes : [cluster.nodes[2]] {
                 let rebuilt = try await MySQLServer.start(
-                    "rebuilt", options: TrafficServers.quickOptions + Mysqlbinlog.replayOptions)
+                    "rebuilt", options: MySQLServer.quickOptions + Mysqlbinlog.replayOptions)
                 try await Mysqlbinlog.replay(try node.segmentFiles, into: rebuilt)
                 #expect(try await rebuilt.checksums(of: databases) == checksums, "from the segments of \(node.name)")
                 #expect(try await rebuilt.executedGTIDSet() == primary.executedGTIDSet())

@@ -30,7 +30,7 @@ extension IntegrationTests.ThreeNodes {
 
     @Test("leadership moves to the node that is named in under a second, and no replica loses its connection")
     func leadershipMoves() async throws {
-        let servers = try ClusterServers.current
+        let servers = try Site.current
         let (primary, cluster) = (servers.primary, servers.cluster)
         try await primary.execute("CREATE DATABASE moved; CREATE TABLE moved.t (id INT PRIMARY KEY); INSERT INTO moved.t VALUES (1)")
         try await servers.settle()
@@ -71,7 +71,7 @@ extension IntegrationTests.ThreeNodes {
 
     @Test("the node of the highest priority leads as soon as it is there and has caught up")
     func priority() async throws {
-        let primary = try ClusterServers.current.primary
+        let primary = try Site.current.primary
         let cluster = try NodeCluster(upstreamPort: primary.port, ownFlags: { $0 == "n3" ? ["--leader-priority", "90"] : [] })
         try await cluster.startAll()
         try await cluster.nodes[0].waitToReport("n3 as the leader") { $0.leader == "n3" }
@@ -101,7 +101,7 @@ extension IntegrationTests.ThreeNodes {
         // n2 stores the new address of n1. Then the nodes can find each other after both have restarted.
         try await eventually("n2 to write down the new address") { second.errorLines(with: "change: members").count == 1 }
         for node in [moved, second] { try await node.stop() }
-        for node in [moved, second] { _ = try node.launch() }
+        for node in [moved, second] { try node.launch() }
         try await second.waitToReport("a leader") { $0.leader != nil && $0.members.allSatisfy(\.reachable) }
     }
 
@@ -124,7 +124,7 @@ extension IntegrationTests.ThreeNodes {
         try await removed.waitToReport("that it was removed") { $0.alerts.map(\.code) == ["member_removed"] }
         try await removed.stop()
         let leader = try await addLeader("n3")
-        _ = try removed.launch()
+        try removed.launch()
         try await removed.waitToReport("that it was removed, after a restart") { $0.alerts.map(\.code) == ["member_removed"] }
         for command in [["members", "list"], ["verify"]] {
             try await eventually("\(command) to show the members of today") {
@@ -140,7 +140,7 @@ extension IntegrationTests.ThreeNodes {
 
     @Test("a node that joins while rows are written votes by itself once it has caught up, leads, is taken out, and stays out")
     func nodeJoins() async throws {
-        let servers = try ClusterServers.current
+        let servers = try Site.current
         let (primary, cluster) = (servers.primary, servers.cluster)
         try await primary.execute(
             "CREATE DATABASE joined; CREATE TABLE joined.t (id INT AUTO_INCREMENT PRIMARY KEY, filling VARCHAR(2000))")
@@ -192,7 +192,7 @@ extension IntegrationTests.ThreeNodes {
         try await servers.settle()
         try await servers.expectEqual(["joined"])
 
-        _ = try joining.launch()
+        try joining.launch()
         try await joining.waitToReport("that it was removed, after a restart") { $0.alerts.map(\.code) == ["member_removed"] }
         // n4 joins again with an empty directory, and is removed while it is down. So its own log does not show that it was removed.
         try await joining.stop()
@@ -204,7 +204,7 @@ extension IntegrationTests.ThreeNodes {
         try await joining.stop()
         try await cluster.control("members", "remove", "n4", "--yes")
         let before = try await cluster.nodes[1].report()
-        _ = try joining.launch()
+        try joining.launch()
         try await joining.waitToReport("that it asks for votes") { $0.members.contains { $0.name == "n4" && $0.role == "candidate" } }
         try await joining.waitToReport("what the others have answered") { $0.alerts.map(\.code) == ["member_removed"] }
         try await eventually("kingbus-ctl to ask the next node, because n4 knows no leader") {

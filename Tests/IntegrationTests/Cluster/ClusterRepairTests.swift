@@ -5,63 +5,13 @@ import Testing
 extension IntegrationTests {
     /// The data directory of one node has damaged, truncated or missing files, or is an old copy. The other nodes have intact data.
     @Suite("Damaged logs of three nodes", .serialized) struct ClusterRepair {
-        private struct Servers {
-            var primary: MySQLServer
-            var cluster: NodeCluster
-
-            /// Waits until all nodes have all transactions of the primary, the same entries, and no alert.
-            func settle() async throws {
-                let executed = try await primary.executedGTIDSet()
-                do {
-                    try await eventually("all nodes to have \(executed), equal indexes, and no alert") {
-                        var indexes: Set<UInt64> = []
-                        for node in cluster.nodes {
-                            let report = try await node.report()
-                            guard report.executedGTIDSet == executed, report.alerts.isEmpty, report.appliedIndex == report.commitIndex
-                            else { return false }
-                            indexes.insert(report.appliedIndex)
-                        }
-                        return indexes.count == 1
-                    }
-                } catch { throw CommandFailed(description: "\(error); \(cluster.logs)") }
-            }
-
-            func fill(_ rounds: Int) async throws {
-                for _ in 0..<rounds {
-                    try await primary.execute(String(repeating: "INSERT INTO shop.t (note) VALUES (REPEAT('n', 20000));\n", count: 20))
-                }
-            }
-
-            /// Expects the same files on all nodes, and that kingbus-ctl confirms this.
-            func expectAgreement() async throws {
-                try await settle()
-                try await cluster.expectEqualEntries()
-                let agreement = try await cluster.control("verify")
-                // The names before this text are not compared, because their order changes if a member was added again.
-                #expect(agreement.contains(" agree up to entry"), "\(agreement)")
-            }
-        }
-
-        private func start() async throws -> Servers {
-            let primary = try await MySQLServer.start("primary", options: TrafficServers.quickOptions)
-            try await primary.create()
-            try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT, note TEXT)")
-            let cluster = try await NodeCluster.start(upstreamPort: primary.port, flags: ["--segment-size", "1MiB"])
-            let servers = Servers(primary: primary, cluster: cluster)
+        private func start() async throws -> Site {
+            let servers = try await Site([("primary", MySQLServer.quickOptions)], flags: ["--segment-size", "1MiB"])
+                .start(after: "CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT, note TEXT)")
             try await servers.fill(15)
-            try await servers.settle()
-            try #require(try cluster.nodes[0].segmentFiles.count > 4)
+            try await servers.settle(allowsAlerts: false)
+            try #require(try servers.node.segmentFiles.count > 4)
             return servers
-        }
-
-        private func flipBit(of path: String) throws {
-            let handle = try FileHandle(forUpdating: URL(filePath: path))
-            let middle = try handle.seekToEnd() / 2
-            try handle.seek(toOffset: middle)
-            let byte = try #require(try handle.read(upToCount: 1)?.first)
-            try handle.seek(toOffset: middle)
-            try handle.write(contentsOf: [byte ^ 0x10])
-            try handle.close()
         }
 
         @Test("a flipped bit in an old file of a follower, and of the leader, is replaced once a reader has met it")
@@ -74,7 +24,7 @@ extension IntegrationTests {
                 let index = path.replacing("/segments/", with: "/index/").replacing(".binlog", with: ".index")
                 try await eventually("\(node.name) to index \(path)") { FileManager.default.fileExists(atPath: index) }
                 let intact = try TrafficEvent.all(in: path).count
-                try flipBit(of: path)
+                try FileManager.default.damage(path, flipping: 0x10)
 
                 // The node ends the dump at the damaged place. So mysqlbinlog fails; a replica would connect again.
                 let copies = try TemporaryFolder("copies")
@@ -84,7 +34,7 @@ extension IntegrationTests {
 
                 try await eventually("\(node.name) to replace \(path)") { !node.errorLines(with: "was replaced").isEmpty }
                 #expect(try TrafficEvent.all(in: path).count == intact)
-                try await servers.settle()
+                try await servers.settle(allowsAlerts: false)
                 try await Mysqlbinlog.copy(fromPort: node.mysqlPort, startingAt: "binlog.000001", to: copies.path)
             }
             try await servers.fill(1)
@@ -126,11 +76,11 @@ extension IntegrationTests {
             let leader = try await cluster.waitForLeader()
             let node = try #require(cluster.others(than: leader.name).first)
             try await node.stop()
-            let copy = node.folder.file("copy")
+            let copy = node.folder.path("copy")
             try FileManager.default.copyItem(atPath: node.dataDirectory, toPath: copy)
             try await node.start()
             try await servers.fill(1)
-            try await servers.settle()
+            try await servers.settle(allowsAlerts: false)
             // The members report their index to each other once a second.
             let kept = try await node.report().appliedIndex
             try await eventually("the others to have heard of entry \(kept)") {
@@ -181,5 +131,22 @@ extension NodeProcess {
         }
         let report = try JSONDecoder().decode(Report.self, from: try await get("/v1/status").body)
         return report.members.first { $0.name == name }?.applied_index ?? 0
+    }
+}
+
+extension Site {
+    fileprivate func fill(_ rounds: Int) async throws {
+        for _ in 0..<rounds {
+            try await primary.execute(String(repeating: "INSERT INTO shop.t (note) VALUES (REPEAT('n', 20000));\n", count: 20))
+        }
+    }
+
+    /// Expects the same files on all nodes, and that kingbus-ctl confirms this.
+    fileprivate func expectAgreement() async throws {
+        try await settle(allowsAlerts: false)
+        try await cluster.expectEqualEntries()
+        let agreement = try await cluster.control("verify")
+        // The names before this text are not compared, because their order changes if a member was added again.
+        #expect(agreement.contains(" agree up to entry"), "\(agreement)")
     }
 }

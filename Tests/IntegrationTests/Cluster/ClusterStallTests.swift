@@ -3,7 +3,7 @@ import Testing
 extension IntegrationTests.ThreeNodes {
     @Test("a leader whose disk stands still is replaced, what was on its way is committed, and it follows when its disk moves again")
     func diskStalls() async throws {
-        let primary = try ClusterServers.current.primary
+        let primary = try Site.current.primary
         let disk = try await StalledDisk()
         let cluster = try NodeCluster(upstreamPort: primary.port, environment: disk.environment)
         try await cluster.startAll()
@@ -33,7 +33,7 @@ extension IntegrationTests.ThreeNodes {
 
     @Test("a leader that stood still does not take the next leader for a copy of the cluster")
     func leaderStalls() async throws {
-        let cluster = try NodeCluster(upstreamPort: try ClusterServers.current.primary.port)
+        let cluster = try NodeCluster(upstreamPort: try Site.current.primary.port)
         try await cluster.startAll()
         let leader = try await cluster.waitForLeader()
         try await leader.waitToReport("that it pulls") { $0.upstream.state == "running" }

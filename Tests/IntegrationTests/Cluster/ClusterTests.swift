@@ -4,13 +4,13 @@ import Testing
 
 extension IntegrationTests {
     /// Three nodes, each with a replica. If any one of the nodes fails, the others continue, and nobody has to intervene.
-    @Suite("Three nodes", .serialized, .cluster) struct ThreeNodes {
+    @Suite("Three nodes", .serialized, .site { try await Site.withReplicas() }) struct ThreeNodes {
         /// The default of `--election-timeout`.
         private static let electionTimeout = Duration.seconds(1)
 
         @Test("rows reach the replicas at all three nodes, also after the leader is killed, and the killed node comes back equal")
         func leaderIsKilled() async throws {
-            let servers = try ClusterServers.current
+            let servers = try Site.current
             let (primary, cluster) = (servers.primary, servers.cluster)
             try await primary.execute(
                 "CREATE DATABASE killed; CREATE TABLE killed.t (id INT PRIMARY KEY); INSERT INTO killed.t VALUES (1), (2), (3)")
@@ -31,7 +31,7 @@ extension IntegrationTests {
 
         @Test("a leader that is told to stop hands over within a second, and ends with 0")
         func leaderIsStopped() async throws {
-            let servers = try ClusterServers.current
+            let servers = try Site.current
             let (primary, cluster) = (servers.primary, servers.cluster)
             try await primary.execute("CREATE DATABASE stopped; CREATE TABLE stopped.t (id INT PRIMARY KEY)")
             try await servers.settle()
@@ -57,7 +57,7 @@ extension IntegrationTests {
 
         @Test("a replica that is ahead of the node to which it comes waits there, and loses nothing")
         func replicaIsAhead() async throws {
-            let servers = try ClusterServers.current
+            let servers = try Site.current
             let (primary, cluster) = (servers.primary, servers.cluster)
             try await primary.execute("CREATE DATABASE ahead; CREATE TABLE ahead.t (id INT PRIMARY KEY); INSERT INTO ahead.t VALUES (1)")
             try await servers.settle()
@@ -95,7 +95,7 @@ extension IntegrationTests {
 
         @Test("a node that comes back without its data has no vote until it was taken out and added again, which all say how to do")
         func nodeIsWiped() async throws {
-            let servers = try ClusterServers.current
+            let servers = try Site.current
             let (primary, cluster) = (servers.primary, servers.cluster)
             try await primary.execute("CREATE DATABASE wiped; CREATE TABLE wiped.t (id INT PRIMARY KEY); INSERT INTO wiped.t VALUES (1)")
             try await servers.settle()
@@ -147,7 +147,7 @@ extension IntegrationTests {
 
         @Test("nodes that show each other certificates make a cluster, and one of another authority is not let in")
         func certificates() async throws {
-            let primary = try ClusterServers.current.primary
+            let primary = try Site.current.primary
             let certificates = try await CertificateFolder()
             let cluster = try NodeCluster(upstreamPort: primary.port, ownFlags: certificates.flags)
             try await cluster.startAll()
@@ -171,7 +171,7 @@ extension IntegrationTests {
 
         @Test("a node without a majority lets replicas go that have everything, and they go on once there is one again")
         func majorityLost() async throws {
-            let servers = try ClusterServers.current
+            let servers = try Site.current
             let cluster = servers.cluster
             try await servers.settle()
             let last = cluster.nodes[0]

@@ -7,12 +7,12 @@ extension IntegrationTests {
     @Suite("Failover controls", .serialized) struct FailoverControls {
         @Test("settings, zones, maintenance and the history outlive the leader, and decide about the next primary")
         func ordinary() async throws {
-            let servers = try await FailoverServers.start(count: 3)
+            let servers = try await Site.forFailover(count: 3)
             let cluster = servers.cluster
             try await servers.insist("failover", "settings", "--detect-after", "4s", "--max-per-hour", "1")
-            try await servers.place("db1", in: "east")
-            try await servers.place("db2", in: "west", priority: 200)
-            try await servers.place("db3", in: "east")
+            try await servers.assign("db1", to: "east")
+            try await servers.assign("db2", to: "west", priority: 200)
+            try await servers.assign("db3", to: "east")
             try await servers.expectPlan(toContain: "db3 would become the primary", "it is not in the zone east")
             try await servers.insist("maintenance", "on", "db3", "--for", "1h", "--reason", "new disk")
             try await servers.replaceLeader()
@@ -40,7 +40,7 @@ extension IntegrationTests {
 
         @Test("a primary that is back before --detect-after stays, also with a new leader", .enabled(if: isLongRun))
         func detection() async throws {
-            let servers = try await FailoverServers.start()
+            let servers = try await Site.forFailover()
             try await servers.insist("failover", "settings", "--detect-after", "20s")
             // The nodes that outlive the leader must have seen that commits wait for the cluster. Otherwise a person has to decide. A node that has
             // noticed a change of read_only has asked the server since then.
@@ -51,9 +51,9 @@ extension IntegrationTests {
                 }
             }
             servers.link(to: "db1").cut()
-            try await servers.waitForAlert("after 20 s without an answer")
+            try await servers.waitForAlert(saying: "after 20 s without an answer")
             try await servers.replaceLeader()
-            try await servers.waitForAlert("after 20 s without an answer")
+            try await servers.waitForAlert(saying: "after 20 s without an answer")
             servers.link(to: "db1").repair()
             try await eventually("all nodes to reach db1") { try await servers.report()["db1"]?.reachedBy.count == 3 }
             #expect(try await servers.report().primary.epoch == 1)
@@ -66,16 +66,16 @@ extension IntegrationTests {
 
         @Test("in maintenance a primary is neither replaced nor opened, until the time is over", .enabled(if: isLongRun))
         func maintenance() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             try await servers.insist("maintenance", "on", "--for", "1h", "--reason", "upgrade")
             try await clients.write {
                 try await clients.nextCommit(after: .now)
                 await servers["db1"].kill()
                 try await servers.replaceLeader()
-                try await servers.waitForAlert("not replaced as the primary: the cluster is in maintenance")
+                try await servers.waitForAlert(saying: "not replaced as the primary: the cluster is in maintenance")
                 try await servers["db1"].start()
-                try await servers.waitForAlert("waiting for the end of the maintenance")
+                try await servers.waitForAlert(saying: "waiting for the end of the maintenance")
                 #expect(try await servers["db1"].value("SELECT @@super_read_only") == "1")
                 try await servers.insist("maintenance", "on", "--for", "3s", "--reason", "nearly done")
                 try await servers.replaceLeader()
@@ -90,8 +90,8 @@ extension IntegrationTests {
             "a person's failover in maintenance is finished and recorded once, if the leader dies after a step", .enabled(if: isLongRun),
             arguments: ["closed", "chosen", "open"])
         func changeInMaintenance(step: String) async throws {
-            let servers = try await FailoverServers.start(lastStep: step)
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover(lastStep: step)
+            let clients = servers.failoverClients()
             try await servers.insist("maintenance", "on", "--for", "1h", "--reason", "upgrade")
             try await clients.write {
                 try await clients.nextCommit(after: .now)
@@ -115,7 +115,7 @@ extension IntegrationTests {
             arguments: [MySQLRelease.v80, .v84, .newest])
         func writes(release: MySQLRelease) async throws {
             guard try await release.isAvailable else { return }
-            let servers = try await FailoverServers.start(
+            let servers = try await Site.forFailover(
                 release: release, options: ["--performance-schema=ON", "--default-time-zone=+09:00"])
             try await servers["db1"].execute("CREATE TABLE safe.u (id INT PRIMARY KEY)")
             let statements = [
@@ -133,7 +133,7 @@ extension IntegrationTests {
 
         @Test("changes of the members and of the upstream are in the history", .enabled(if: isLongRun))
         func members() async throws {
-            let servers = try await FailoverServers.start(count: 1, isRegistered: false)
+            let servers = try await Site.forFailover(count: 1, isRegistered: false)
             let cluster = servers.cluster
             try await eventually("an event about the upstream") {
                 try await servers.insist("upstream", "stop", "--yes")
@@ -147,7 +147,7 @@ extension IntegrationTests {
     }
 }
 
-extension FailoverServers {
+extension Site {
     fileprivate struct Event: Decodable, Equatable {
         var number: Int
         var kind: String
@@ -158,22 +158,8 @@ extension FailoverServers {
         var seconds: Double?
     }
 
-    /// Runs kingbus-ctl until it succeeds. On a busy machine, leadership can move at any time.
-    @discardableResult
-    fileprivate func insist(_ arguments: String..., until isWanted: (String) -> Bool = { _ in true }) async throws -> String {
-        var last = ""
-        do {
-            try await eventually("kingbus-ctl \(arguments.joined(separator: " "))") {
-                last = try await cluster.control(arguments)
-                return isWanted(last)
-            }
-        } catch { throw CommandFailed(description: "\(error): \(last)") }
-        return last
-    }
-
-    fileprivate func place(_ name: String, in zone: String, priority: Int = 100) async throws {
-        let url = "mysql://\(Self.account.name)@127.0.0.1:\(link(to: name).port)"
-        try await insist("servers", "add", name, url, "--zone", zone, "--priority", "\(priority)")
+    fileprivate func assign(_ name: String, to zone: String, priority: Int = 100) async throws {
+        try await insist("servers", "add", name, url(of: name, user: account.name), "--zone", zone, "--priority", "\(priority)")
     }
 
     @discardableResult
@@ -181,14 +167,8 @@ extension FailoverServers {
         try await insist("failover", "--dry-run") { plan in parts.allSatisfy { plan.contains($0) } }
     }
 
-    fileprivate func waitForAlert(_ text: String) async throws {
+    fileprivate func waitForAlert(saying text: String) async throws {
         try await cluster.waitForLeader().waitToReport(text) { $0.alerts.contains { $0.message.contains(text) } }
-    }
-
-    /// Kills the leader, waits for the next one, and starts the killed node again.
-    fileprivate func replaceLeader() async throws {
-        _ = try await cluster.waitForLeader(otherThan: try await cluster.killLeader())
-        try await restartNodes()
     }
 
     /// The history, as soon as all running nodes have the same one.

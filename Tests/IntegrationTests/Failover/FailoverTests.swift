@@ -7,11 +7,11 @@ extension IntegrationTests {
     @Suite("Failover", .serialized) struct Failover {
         @Test("no commit that a client was told about is lost when the primary is killed, changed on request, and cut off from the cluster")
         func ordinary() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             try await clients.write {
                 print("killed: \(try await PrimaryFault.killed.strike(servers, clients))")
-                let former = try await servers.settle()
+                let former = try await servers.settleServers()
                 let other = try #require(servers.names.first { $0 != former })
                 for name in [other, former] {
                     let begin = ContinuousClock.now
@@ -19,7 +19,7 @@ extension IntegrationTests {
                     let wait = try await clients.nextCommit(after: begin, notAt: name == former ? other : former)
                     print("changed on request: \(wait)")
                     #expect(wait < Duration.seconds(3).ifQuiet)
-                    try await servers.settle()
+                    try await servers.settleServers()
                 }
                 print("cut off: \(try await PrimaryFault.cutOff.strike(servers, clients, settles: false))")
                 try await servers.interruptUndoing(at: former)
@@ -29,8 +29,8 @@ extension IntegrationTests {
 
         @Test("the next leader goes on if one dies in the middle of a change", arguments: LastStep.all)
         func leaderDies(after last: LastStep) async throws {
-            let servers = try await FailoverServers.start(lastStep: last.step)
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover(lastStep: last.step)
+            let clients = servers.failoverClients()
             try await clients.write {
                 try await clients.nextCommit(after: .now)
                 if let fault = last.fault {
@@ -43,7 +43,7 @@ extension IntegrationTests {
                 try await eventually("a node to end after the step \(last.step)") { servers.cluster.nodes.contains { !$0.isRunning } }
                 try await clients.nextCommit(after: .now)
                 try await servers.restartNodes()
-                try await servers.settle()
+                try await servers.settleServers()
             }
             try await servers.expectAll(clients)
         }

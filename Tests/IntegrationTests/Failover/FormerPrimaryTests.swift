@@ -8,11 +8,11 @@ extension IntegrationTests.LongFailover {
 
     @Test("undoing that is interrupted by the leader's death is finished, and each change is undone once")
     func undoingEnds() async throws {
-        let servers = try await FailoverServers.start()
-        let clients = FailoverClients(of: servers)
+        let servers = try await Site.forFailover()
+        let clients = servers.failoverClients()
         let rows = 5000
         for _ in 0..<3 {
-            let former = try await servers.settle()
+            let former = try await servers.settleServers()
             try await clients.write {
                 try await clients.nextCommit(after: .now)
                 let begin = ContinuousClock.now
@@ -36,8 +36,8 @@ extension IntegrationTests.LongFailover {
 
     @Test("a former primary that created a table while it was cut off waits for a person, and replicates again with a copy of the data")
     func needsCopy() async throws {
-        let servers = try await FailoverServers.start(options: [Self.cloning])
-        let clients = FailoverClients(of: servers)
+        let servers = try await Site.forFailover(options: [Self.cloning])
+        let clients = servers.failoverClients()
         try await clients.write {
             try await clients.nextCommit(after: .now)
             let begin = ContinuousClock.now
@@ -48,15 +48,15 @@ extension IntegrationTests.LongFailover {
             _ = try? await statement
             try await servers.waitToHold("db1", because: "DDL")
             try await servers.copyData(to: "db1", from: "db2")
-            try await servers.settle()
+            try await servers.settleServers()
         }
         try await servers.expectAll(clients)
     }
 
     @Test("what a former primary did alone before it crashed, also to tables, is cut before its start")
     func trims() async throws {
-        let servers = try await FailoverServers.start()
-        let clients = FailoverClients(of: servers)
+        let servers = try await Site.forFailover()
+        let clients = servers.failoverClients()
         try await clients.write {
             try await clients.nextCommit(after: .now)
             let begin = ContinuousClock.now
@@ -66,17 +66,17 @@ extension IntegrationTests.LongFailover {
             await servers["db1"].kill()
             _ = try? await statement
             servers.link(to: "db1").repair()
-            try await servers.cluster.control("servers", "trim", servers["db1"].folder.file("data"))
+            try await servers.cluster.control("servers", "trim", servers["db1"].folder.path("data"))
             try await servers["db1"].start()
-            try await servers.settle()
+            try await servers.settleServers()
         }
         try await servers.expectAll(clients)
     }
 
     @Test("a primary that restarts without its last transactions gets them back from the cluster, and stays the primary")
     func losesTransactions() async throws {
-        let servers = try await FailoverServers.start()
-        let clients = FailoverClients(of: servers)
+        let servers = try await Site.forFailover()
+        let clients = servers.failoverClients()
         try await clients.write { try await clients.nextCommit(after: .now) }
         try await servers.cluster.control("failover", "auto", "off")
         let primary = servers["db1"]
@@ -91,7 +91,7 @@ extension IntegrationTests.LongFailover {
         let answer: Void? = try? await last
         #expect(answer == nil)
         // With sync_binlog=0, a machine that fails can lose the end of the file.
-        let file = try FileHandle(forWritingTo: URL(filePath: primary.folder.file("data/\(end.file)")))
+        let file = try FileHandle(forWritingTo: URL(filePath: primary.folder.path("data/\(end.file)")))
         try file.truncate(atOffset: end.position)
         try file.close()
         servers.link(to: "db1").repair()
@@ -100,7 +100,7 @@ extension IntegrationTests.LongFailover {
             try await primary.value("SELECT COUNT(*) FROM safe.t WHERE id = -1") == "1"
         }
         try await clients.write { try await clients.nextCommit(after: .now) }
-        #expect(try await servers.primary() == "db1")
+        #expect(try await servers.currentPrimary() == "db1")
         try await servers.expectAll(clients)
     }
 
@@ -108,8 +108,8 @@ extension IntegrationTests.LongFailover {
         "a commit that waits while no node answers is reported by a shutdown, unless clients are disconnected before, and a person decides about it",
         arguments: [false, true])
     func shutDown(isOffline: Bool) async throws {
-        let servers = try await FailoverServers.start()
-        let clients = FailoverClients(of: servers)
+        let servers = try await Site.forFailover()
+        let clients = servers.failoverClients()
         try await clients.write { try await clients.nextCommit(after: .now) }
         try await servers.cluster.control("failover", "auto", "off")
         let primary = servers["db1"]

@@ -21,7 +21,7 @@ final class HAProxy: Sendable {
     /// Starts it, and waits until it connects clients to the primary.
     ///
     /// - Returns: nil if its package cannot be installed.
-    static func start(for servers: FailoverServers) async throws -> HAProxy? {
+    static func start(for servers: Site) async throws -> HAProxy? {
         guard await installed.value else { return nil }
         let balancer = try HAProxy(servers, try await CertificateFolder())
         do {
@@ -38,14 +38,14 @@ final class HAProxy: Sendable {
         return balancer
     }
 
-    private var log: String { (try? String(contentsOfFile: folder.file("log"), encoding: .utf8)) ?? "" }
+    private var log: String { folder.text("log") }
 
-    private init(_ servers: FailoverServers, _ certificates: CertificateFolder) throws {
+    private init(_ servers: Site, _ certificates: CertificateFolder) throws {
         folder = try TemporaryFolder("haproxy")
         let checks = FreePort.next()
         var replacements = [
             "127.0.0.1:8700": "127.0.0.1:\(checks)", "port 8700": "port \(checks)", "bind :3306": "bind 127.0.0.1:\(primaryPort)",
-            "bind :3316": "bind 127.0.0.1:\(replicasPort)", "/etc/haproxy/kingbus.pem": folder.file("ca.pem"),
+            "bind :3316": "bind 127.0.0.1:\(replicasPort)", "/etc/haproxy/kingbus.pem": folder.path("ca.pem"),
         ]
         for name in servers.names { replacements["\(name):3306"] = "127.0.0.1:\(servers[name].port)" }
         var configuration = try Self.documented()
@@ -72,8 +72,8 @@ final class HAProxy: Sendable {
             configuration = configuration.replacing(text, with: replacement)
         }
         process = try ChildProcess(
-            Self.program, ["-db", "-f", try folder.write(configuration, to: "haproxy.cfg")], standardOutput: folder.file("log"),
-            standardError: folder.file("log"))
+            Self.program, ["-db", "-f", try folder.write(configuration, to: "haproxy.cfg")], standardOutput: folder.path("log"),
+            standardError: folder.path("log"))
     }
 
     /// The configuration that the manual prints.
@@ -82,18 +82,5 @@ final class HAProxy: Sendable {
         let section = page.components(separatedBy: "**HAProxy**").last?.components(separatedBy: "**ProxySQL**").first ?? ""
         return section.split(separator: "\n", omittingEmptySubsequences: false).filter { $0.isEmpty || $0.hasPrefix("    ") }
             .map { $0.dropFirst(4) + "\n" }.joined()
-    }
-}
-
-extension MySQLServer {
-    /// Runs statements on the server to which a port of this machine leads, for example a port of a load balancer.
-    static func run(_ sql: String, as user: String = "root", at port: Int, within deadline: Duration = .seconds(60)) async throws
-        -> [[String]]
-    {
-        try await withCheckedThrowingContinuation { continuation in
-            Thread.detachNewThread {
-                continuation.resume(with: Result { try SQLSession.run(sql, as: user, port: port, in: nil, within: deadline) })
-            }
-        }
     }
 }

@@ -5,7 +5,7 @@ import Testing
 extension IntegrationTests.LongFailover {
     @Test("clients of a load balancer that is configured as in the manual are at the new primary within a second")
     func balancer() async throws {
-        let servers = try await FailoverServers.start()
+        let servers = try await Site.forFailover()
         guard let balancer = try await HAProxy.start(for: servers) else {
             print("HAProxy cannot be installed: its configuration was not tested")
             return
@@ -17,10 +17,10 @@ extension IntegrationTests.LongFailover {
         #expect(try await session == [["0"]])
         try await servers.restartNodes()
 
-        let clients = FailoverClients(of: servers, through: balancer.primaryPort)
+        let clients = servers.failoverClients(through: balancer.primaryPort)
         try await clients.write {
             for fault in [PrimaryFault.killed, .cutOff, .standingStill] {
-                let former = try await servers.settle()
+                let former = try await servers.settleServers()
                 async let promotion = Self.waitForPromotion(in: servers)
                 try await fault.strike(servers, clients)
                 let wait = try await clients.nextCommit(after: promotion, notAt: former)
@@ -35,11 +35,11 @@ extension IntegrationTests.LongFailover {
     }
 
     /// Waits until another server is the primary, and returns when that was.
-    private static func waitForPromotion(in servers: FailoverServers) async throws -> ContinuousClock.Instant {
+    private static func waitForPromotion(in servers: Site) async throws -> ContinuousClock.Instant {
         let epoch = try await servers.report().primary.epoch
         try await eventually("a promotion") {
             let answer = try await servers.cluster.nodes[0].get("/v1/primary?after=\(epoch)", withinSeconds: 60)
-            return try JSONDecoder().decode(FailoverServers.Report.Primary.self, from: answer.body).epoch > epoch
+            return try JSONDecoder().decode(ServersReport.Primary.self, from: answer.body).epoch > epoch
         }
         return .now
     }

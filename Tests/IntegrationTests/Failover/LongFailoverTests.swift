@@ -24,8 +24,8 @@ extension IntegrationTests {
         func others(fault: PrimaryFault) async throws { try await strike(fault, count: 10) }
 
         private func strike(_ fault: PrimaryFault, count: Int) async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             var waits: [Duration] = []
             for round in 0..<count {
                 if round > 0, round.isMultiple(of: Self.automaticChanges) { try await servers.register() }
@@ -38,8 +38,8 @@ extension IntegrationTests {
 
         @Test("a primary that restarts and is not replaced accepts writes again")
         func restarts() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             try await servers.cluster.control("failover", "auto", "off")
             try await clients.write {
                 try await clients.nextCommit(after: .now)
@@ -49,7 +49,7 @@ extension IntegrationTests {
                 try await servers["db1"].start()
                 try await clients.nextCommit(after: .now)
             }
-            #expect(try await servers.primary() == "db1")
+            #expect(try await servers.currentPrimary() == "db1")
             try await servers.expectAll(clients)
         }
 
@@ -57,11 +57,11 @@ extension IntegrationTests {
 
         @Test("the primary stays as long as one node reaches it, whichever nodes do not")
         func someReachIt() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             let cluster = servers.cluster
             try await clients.write {
-                for fault in [ServerLink.Fault.refusal, .silence] {
+                for fault in [Link.Fault.refusal, .silence] {
                     for (losesLeader, followers) in [(true, 0), (false, 1), (false, 2), (true, 1)] {
                         let leader = try await cluster.waitForLeader()
                         let nodes = (losesLeader ? [leader] : []) + cluster.others(than: leader.name).prefix(followers)
@@ -78,8 +78,8 @@ extension IntegrationTests {
 
         @Test("without a majority of the nodes the primary is not replaced, and as soon as there is one again it is")
         func noMajority() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             let cluster = servers.cluster
             try await clients.write {
                 try await clients.nextCommit(after: .now)
@@ -88,20 +88,20 @@ extension IntegrationTests {
                 await servers["db1"].kill()
                 try await last.waitToReport("that there is no leader") { $0.leader == nil }
                 #expect(try await last.refusal("POST", "/v1/failover").code == "no_leader")
-                #expect(try await servers.primary() == "db1")
+                #expect(try await servers.currentPrimary() == "db1")
                 let begin = ContinuousClock.now
                 try await servers.restartNodes()
                 try await clients.nextCommit(after: begin, notAt: "db1")
                 try await servers["db1"].start()
-                try await servers.settle()
+                try await servers.settleServers()
             }
             try await servers.expectAll(clients)
         }
 
         @Test("account changes and a leader's death do not make a sound primary look dead")
         func accountChanges() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             let epoch = try await servers.report().primary.epoch
             try await clients.write {
                 for number in 0..<10 {
@@ -130,8 +130,8 @@ extension IntegrationTests {
         )
         func blockedPrimary(by obstacle: Obstacle) async throws {
             let connections = 40
-            let servers = try await FailoverServers.start(options: ["--max-connections=\(connections)"])
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover(options: ["--max-connections=\(connections)"])
+            let clients = servers.failoverClients()
             let primary = servers["db1"]
             try await clients.write {
                 try await clients.nextCommit(after: .now)
@@ -156,9 +156,9 @@ extension IntegrationTests {
                 servers.link(to: "db1").repair()
                 try await servers.restartNodes()
                 // The cluster cannot undo CREATE USER on a server that has started with the new account. So this removes it before the start.
-                try await servers.cluster.control("servers", "trim", primary.folder.file("data"))
+                try await servers.cluster.control("servers", "trim", primary.folder.path("data"))
                 try await primary.start()
-                try await servers.settle()
+                try await servers.settleServers()
             }
             try await servers.expectAll(clients)
             #expect(try await primary.query("SELECT id FROM safe.t WHERE id < 0").isEmpty)
@@ -169,7 +169,7 @@ extension IntegrationTests {
 
         @Test("a server with an error, or with a transaction of its own, does not become the primary, and one that is far behind does")
         func candidates() async throws {
-            let servers = try await FailoverServers.start(count: 4)
+            let servers = try await Site.forFailover(count: 4)
             let primary = servers["db1"]
             // The primary inserts the same row later, which is an error on this replica.
             try await servers["db2"].execute("SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; INSERT INTO safe.t VALUES (-1, 0)")
@@ -201,8 +201,8 @@ extension IntegrationTests {
 
         @Test("a change on request is given up while a long statement runs, clients go on at the same primary, and later it succeeds")
         func longStatement() async throws {
-            let servers = try await FailoverServers.start()
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover()
+            let clients = servers.failoverClients()
             try await servers["db1"].execute("INSERT INTO safe.t VALUES (-1, 0)")
             try await clients.write {
                 async let update: Void = servers["db1"].execute("UPDATE safe.t SET n = SLEEP(15) WHERE id = -1")
@@ -212,7 +212,7 @@ extension IntegrationTests {
                 let begin = ContinuousClock.now
                 let refused = await #expect(throws: CommandFailed.self) { try await servers.cluster.control("failover", "--to", "db2") }
                 #expect(refused?.description.contains("given up") == true)
-                #expect(try await servers.primary() == "db1")
+                #expect(try await servers.currentPrimary() == "db1")
                 print("given up: the next commit after \(try await clients.nextCommit(after: begin, notAt: "db2"))")
                 try await clients.nextCommit(after: .now, notAt: "db2")
                 try await update
@@ -226,7 +226,7 @@ extension IntegrationTests {
 
         @Test("settings and replicas that break the promise to clients are restored or reported")
         func brokenPromise() async throws {
-            let servers = try await FailoverServers.start()
+            let servers = try await Site.forFailover()
             let primary = servers["db1"]
             let leader = try await servers.cluster.waitForLeader()
             // MySQL changes this value to 0, and then no commit waits for its ACK.
@@ -238,7 +238,7 @@ extension IntegrationTests {
 
             let other = try await MySQLServer.start(
                 "other", options: ["--plugin-load-add=semisync_replica.so", "--rpl-semi-sync-replica-enabled=ON"])
-            try await other.replicate(fromPort: primary.port, as: FailoverServers.account)
+            try await other.replicate(fromPort: primary.port, as: Site.failoverAccount)
             let report = try await leader.waitToReport("the other replica") { $0.alerts.contains { $0.code == "primary_semi_sync" } }
             #expect(report.alerts.contains { $0.message.contains("another semi-synchronous replica is connected") })
         }

@@ -13,7 +13,7 @@ extension IntegrationTests {
         @Test("a hook follows each change, events move with the primary, errant GTIDs are covered, and a promoted server is adopted")
         func ordinary() async throws {
             let hook = try RecordingHook()
-            let servers = try await FailoverServers.start(nodeFlags: hook.flags)
+            let servers = try await Site.forFailover(nodeFlags: hook.flags)
             let (db1, db2) = (servers["db1"], servers["db2"])
             try await db1.execute(
                 """
@@ -57,19 +57,19 @@ extension IntegrationTests {
             try await servers.expectRefusal("servers", "errant", "db1", "--cover", because: "changed rows or tables")
             try await servers.expectRefusal("servers", "adopt", "db1", because: "not promoted by hand")
             try await servers.cluster.control("servers", "errant", "db1", "--cover", "--force")
-            try await servers.settle()
+            try await servers.settleServers()
             #expect(try await db2.value("SELECT COUNT(*) FROM safe.t") == "0")
 
             try await db1.waitToApply(try await db2.executedGTIDSet())
             try await db1.execute("STOP REPLICA; SET GLOBAL read_only = OFF; INSERT INTO safe.t VALUES (1, 0)")
             #expect(try await servers.cluster.control("servers", "adopt", "db1") == "db1 is the primary\n")
-            #expect(try await servers.settle() == "db1")
+            #expect(try await servers.settleServers() == "db1")
             try await db2.waitToApply(try await db1.executedGTIDSet())
             #expect(try await db2.query("SELECT id FROM safe.t") == [["1"]])
             #expect(try hook.calls("closed").last?.cause == "adoption")
         }
 
-        private static func writeErrantRow(at name: String, _ servers: FailoverServers) async throws {
+        private static func writeErrantRow(at name: String, _ servers: Site) async throws {
             try await servers[name].execute(
                 """
                 SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (-1, 0); SET GLOBAL super_read_only = ON; FLUSH PRIVILEGES
@@ -83,7 +83,7 @@ extension IntegrationTests {
         func fullDisk() async throws {
             let folder = try TemporaryFolder("binlog")
             let disk = try await SmallDisk(on: folder.path, bytes: 8 << 20)
-            let servers = try await FailoverServers.start(firstOptions: ["--log-bin=\(disk.path)/binlog"])
+            let servers = try await Site.forFailover(firstOptions: ["--log-bin=\(disk.path)/binlog"])
             let db1 = servers["db1"]
             try await servers.cluster.control("failover", "settings", "--stuck-after", "5s")
 
@@ -103,7 +103,7 @@ extension IntegrationTests {
             }
             #expect(try await servers.report().primary.epoch == 1)
 
-            let clients = FailoverClients(of: servers)
+            let clients = servers.failoverClients()
             try await clients.write {
                 try await clients.nextCommit(after: .now)
                 _ = try await Command.run("/bin/dd", ["if=/dev/zero", "of=\(disk.path)/filler", "bs=4096"])
@@ -129,9 +129,9 @@ extension IntegrationTests {
             arguments: [("sleep 600", true), ("yes", true), ("exit 1", false), ("sleep 20 &", false)])
         func badHook(_ commands: String, usesItsTime: Bool) async throws {
             let hook = try RecordingHook()
-            let servers = try await FailoverServers.start(nodeFlags: hook.flags)
+            let servers = try await Site.forFailover(nodeFlags: hook.flags)
             for event in ["closed", "promoted"] { try hook.next(event, runs: commands) }
-            let clients = FailoverClients(of: servers)
+            let clients = servers.failoverClients()
             try await clients.write {
                 let wait = try await PrimaryFault.killed.strike(servers, clients)
                 print("\(commands): \(wait)")
@@ -145,7 +145,7 @@ extension IntegrationTests {
         @Test("the next leader repeats a hook that has not ended, and gives up a change that had only begun", .enabled(if: isLongRun))
         func leaderDiesInEachHook() async throws {
             let hook = try RecordingHook()
-            let servers = try await FailoverServers.start(nodeFlags: hook.flags)
+            let servers = try await Site.forFailover(nodeFlags: hook.flags)
             for event in ["before-change", "failed", "closed", "promoted", "rejoined", "held"] {
                 try hook.next(event, runs: RecordingHook.hanging)
             }
@@ -169,7 +169,7 @@ extension IntegrationTests {
             "an adoption needs the whole log, and goes on if the leader dies", .enabled(if: isLongRun),
             arguments: ["closed", "chosen", "open"])
         func adoption(lastStep: String) async throws {
-            let servers = try await FailoverServers.start(lastStep: lastStep)
+            let servers = try await Site.forFailover(lastStep: lastStep)
             let (db1, db2) = (servers["db1"], servers["db2"])
             try await db2.waitToApply(try await db1.executedGTIDSet())
             try await db2.execute("STOP REPLICA SQL_THREAD")
@@ -182,14 +182,14 @@ extension IntegrationTests {
             try await eventually("a node to end after the step \(lastStep)") { servers.cluster.nodes.contains { !$0.isRunning } }
             #expect(try await servers.waitForPrimary(otherThan: "db1") == "db2")
             try await servers.restartNodes()
-            try await servers.settle()
+            try await servers.settleServers()
             try await db1.waitToApply(try await db2.executedGTIDSet())
             #expect(try await db1.query("SELECT id FROM safe.t ORDER BY id") == [["1"], ["2"]])
         }
 
         @Test("many GTIDs are covered although the leader dies, and purged ones need --force", .enabled(if: isLongRun))
         func manyErrant() async throws {
-            let servers = try await FailoverServers.start()
+            let servers = try await Site.forFailover()
             let (db1, db2) = (servers["db1"], servers["db2"])
             // Otherwise Kingbus would cover them by itself.
             try await servers.cluster.control("maintenance", "on", "db2", "--for", "1h", "--reason", "test")
@@ -210,61 +210,41 @@ extension IntegrationTests {
             try await servers.waitToHold("db2", because: "--cover --force")
             try await servers.expectRefusal("servers", "errant", "db2", "--cover", because: "cannot be read from its binary log")
             try await servers.cluster.control("servers", "errant", "db2", "--cover", "--force")
-            try await servers.settle()
+            try await servers.settleServers()
             try await servers.change(to: "db2")
             // The fence ends all connections of db1.
-            try await servers.settle()
+            try await servers.settleServers()
             try await db2.execute("INSERT INTO safe.t VALUES (1, 0)")
             try await db1.waitToApply(try await db2.executedGTIDSet())
         }
     }
 }
 
-extension FailoverServers {
-    fileprivate struct Alert: Decodable {
-        var code: String
-        var message: String
-        var hint: String
-    }
-
-    fileprivate func replaceLeader() async throws {
-        try await cluster.waitForLeader(otherThan: try await cluster.killLeader())
-        try await restartNodes()
-    }
-
+extension Site {
     /// Waits until the leader has an alert with this text in its message.
     ///
     /// - Parameter seconds: the least time that the message must name.
     @discardableResult
-    fileprivate func waitForAlert(_ code: String, _ text: String, forSeconds seconds: Int = 0) async throws -> Alert {
-        struct Status: Decodable { var alerts: [Alert] }
-        var alerts: [Alert] = []
-        func isWanted(_ alert: Alert) -> Bool {
+    fileprivate func waitForAlert(_ code: String, _ text: String, forSeconds seconds: Int = 0) async throws -> NodeReport.Alert {
+        func isWanted(_ alert: NodeReport.Alert) -> Bool {
             alert.code == code && alert.message.contains(text)
                 && alert.message.firstMatch(of: /for (\d+) s/).flatMap { Int($0.1) } ?? 0 >= seconds
         }
-        do {
-            try await eventually("the alert \(code) with '\(text)'") {
-                alerts = try JSONDecoder().decode(Status.self, from: try await cluster.waitForLeader().get("/v1/status").body).alerts
-                return alerts.contains(where: isWanted)
-            }
-        } catch { throw CommandFailed(description: "\(error); the last ones were \(alerts); \(cluster.logs)") }
+        let alerts = try await waitFor("the alert \(code) with '\(text)'") {
+            try await cluster.waitForLeader().report().alerts
+        } until: {
+            $0.contains(where: isWanted)
+        }
         return try #require(alerts.first(where: isWanted))
     }
 
     /// Runs kingbus-ctl until it fails with this text. On a busy machine, another refusal may come first.
     fileprivate func expectRefusal(_ arguments: String..., because text: String) async throws {
-        let addresses = cluster.running.map(\.adminURL).joined(separator: ",")
-        var errors = ""
-        do {
-            try await eventually("a refusal with '\(text)'") {
-                do {
-                    try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses])
-                    Issue.record("\(arguments) has succeeded")
-                    return true
-                } catch { errors = "\(error)" }
-                return errors.contains(text)
-            }
-        } catch { throw CommandFailed(description: "\(error); the last one was \(errors)") }
+        let result = try await waitFor("a refusal with '\(text)'") {
+            try await cluster.tryControl(arguments)
+        } until: {
+            $0.status == .code(0) || $0.errors.contains(text)
+        }
+        #expect(result.status != .code(0), "\(arguments) has succeeded")
     }
 }

@@ -14,8 +14,8 @@ enum PrimaryFault: String, Sendable {
     /// - Parameter settles: whether to wait until the former primary replicates.
     /// - Returns: the time until that commit.
     @discardableResult
-    func strike(_ servers: FailoverServers, _ clients: FailoverClients, settles: Bool = true) async throws -> Duration {
-        let primary = try await servers.settle()
+    func strike(_ servers: Site, _ clients: WritingClients, settles: Bool = true) async throws -> Duration {
+        let primary = try await servers.settleServers()
         try await clients.nextCommit(after: .now)
         let begin = ContinuousClock.now
         switch self {
@@ -24,7 +24,7 @@ enum PrimaryFault: String, Sendable {
             async let leader = servers.cluster.killLeader()
             await servers[primary].kill()
             _ = try await leader
-        case .standingStill: servers.signal(primary, SIGSTOP)
+        case .standingStill: servers[primary].signal(SIGSTOP)
         case .cutOff: servers.link(to: primary).cut()
         case .refusing: servers.link(to: primary).cut(.refusal)
         }
@@ -34,10 +34,10 @@ enum PrimaryFault: String, Sendable {
         case .killedWithLeader:
             try await servers[primary].start()
             try await servers.restartNodes()
-        case .standingStill: servers.signal(primary, SIGCONT)
+        case .standingStill: servers[primary].signal(SIGCONT)
         case .cutOff, .refusing: servers.link(to: primary).repair()
         }
-        if settles { try await servers.settle() }
+        if settles { try await servers.settleServers() }
         return wait
     }
 }

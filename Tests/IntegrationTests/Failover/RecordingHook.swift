@@ -21,7 +21,7 @@ final class RecordingHook: Sendable {
 
     private let folder: TemporaryFolder
 
-    var flags: [String] { ["--failover-hook", folder.file("hook")] }
+    var flags: [String] { ["--failover-hook", folder.path("hook")] }
 
     init() throws {
         folder = try TemporaryFolder("hook")
@@ -45,7 +45,7 @@ final class RecordingHook: Sendable {
     func calls(_ event: String) throws -> [Call] {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
-        let text = (try? String(contentsOfFile: folder.file("calls"), encoding: .utf8)) ?? ""
+        let text = folder.text("calls")
         return try text.split(separator: "\n").map { try decoder.decode(Call.self, from: Data($0.utf8)) }.filter { $0.event == event }
     }
 

@@ -1,5 +1,4 @@
 import Foundation
-import FoundationNetworking
 
 /// The error with which a node answers a request.
 struct RefusedRequest: Decodable, Sendable {
@@ -15,12 +14,7 @@ extension NodeProcess {
     /// - Throws: `CommandFailed` if it does not refuse it.
     func refusal(_ method: String, _ path: String, _ body: String = "{}") async throws -> RefusedRequest {
         struct Answer: Decodable { var error: RefusedRequest }
-        guard let url = URL(string: adminURL + path) else { throw CommandFailed(description: "\(path) is no path") }
-        var request = URLRequest(url: url, timeoutInterval: 30)
-        request.httpMethod = method
-        request.httpBody = Data(body.utf8)
-        request.setValue("application/json", forHTTPHeaderField: "Content-Type")
-        let answer = try await URLSession.shared.data(for: request).0
+        let answer = try await request(method, path, body).body
         guard let error = try? JSONDecoder().decode(Answer.self, from: answer).error else {
             throw CommandFailed(
                 description: "\(method) \(path) \(body) is not refused, but answered: \(String(decoding: answer, as: UTF8.self))")

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -24,7 +25,7 @@ extension IntegrationTests {
                 let before = try await server.executedGTIDSet()
                 for sql in sessions { try await server.execute("USE fb; \(sql)") }
                 let gtids = try await server.value("SELECT GTID_SUBTRACT(@@gtid_executed, '\(before)')").replacing("\n", with: "")
-                let files = try await server.query("SHOW BINARY LOGS").map { server.folder.file("data/\($0[0])") }
+                let files = try await server.query("SHOW BINARY LOGS").map { server.folder.path("data/\($0[0])") }
                 self.server = server
                 arguments = ["--gtid", gtids] + files
             }

@@ -71,8 +71,8 @@ extension IntegrationTests {
         @Test("each refusal has the code that the manual explains, and a message with the reason")
         func refusals() async throws {
             async let starting = Unsuitable.start()
-            let servers = try await FailoverServers.start(isRegistered: false)
-            let account = FailoverServers.account
+            let servers = try await Site.forFailover(isRegistered: false)
+            let account = Site.failoverAccount
             let (first, second) = (servers.link(to: "db1").port, servers.link(to: "db2").port)
             var requests = Requests(node: try await servers.cluster.waitForLeader())
 

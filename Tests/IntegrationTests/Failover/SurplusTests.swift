@@ -8,7 +8,7 @@ private let whileFenced = "FROM DUAL WHERE @@offline_mode AND NOT @@rpl_semi_syn
 extension IntegrationTests.Failover {
     @Test("a surplus with triggers and XA statements is undone, while an event is due")
     func surplusOfEveryKind() async throws {
-        let servers = try await FailoverServers.start()
+        let servers = try await Site.forFailover()
         let (former, next) = (servers["db1"], servers["db2"])
         try await former.execute(
             """
@@ -32,7 +32,7 @@ extension IntegrationTests.Failover {
         // The former primary must log the end of a transaction that was prepared again.
         try await next.execute("XA ROLLBACK 'committed'")
         try await servers.change(to: "db1")
-        try await servers.settle()
+        try await servers.settleServers()
         try await eventually("db1 to commit the XA transaction") { (try? await former.execute("XA COMMIT 'dropped'")) != nil }
         try await former.execute("DROP EVENT safe.tick")
         try await servers.expectEqualServers()
@@ -48,7 +48,7 @@ extension IntegrationTests.LongFailover {
 
     @Test("a missing privilege holds the server with a statement that lets it return, and no event writes meanwhile")
     func surplusNeedsPrivilege() async throws {
-        let servers = try await FailoverServers.start()
+        let servers = try await Site.forFailover()
         let former = servers["db1"]
         try await former.execute(
             Self.trigger + """
@@ -70,7 +70,7 @@ extension IntegrationTests.LongFailover {
     @Test(
         "after the leader's death in the undoing, nobody can write by mistake, a deliberate write waits for a person, and all is restored")
     func surplusGrows() async throws {
-        let servers = try await FailoverServers.start()
+        let servers = try await Site.forFailover()
         let former = servers["db1"]
         // With equal rows, a change that is undone twice would not fail.
         try await former.execute("CREATE TABLE safe.equal (n INT); INSERT INTO safe.equal VALUES (1), (1), (1)")
@@ -106,7 +106,7 @@ extension IntegrationTests.LongFailover {
             ].map { $0.replacing("--", with: "--loose-") },
         ])
     func surplusWithSettings(options: [String]) async throws {
-        let servers = try await FailoverServers.start(options: options)
+        let servers = try await Site.forFailover(options: options)
         let former = servers["db1"]
         let variables = try await former.query(MySQLServer.guardedVariables).first?.prefix(3)
         try await former.execute("CREATE TABLE safe.keyed (id INT PRIMARY KEY, n INT) ENGINE = InnoDB")
@@ -124,7 +124,7 @@ extension IntegrationTests.LongFailover {
 
     @Test("a surplus that changes no data needs neither undoing nor privileges")
     func harmlessSurplus() async throws {
-        let servers = try await FailoverServers.start()
+        let servers = try await Site.forFailover()
         try await servers["db1"].execute("REVOKE INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER ON *.* FROM kingbus")
         try await servers.leaveSurplus([
             "ANALYZE TABLE safe.t", "SET gtid_next = '11111111-1111-1111-1111-111111111111:1'; BEGIN; COMMIT", "FLUSH STATUS",
@@ -134,7 +134,7 @@ extension IntegrationTests.LongFailover {
 
     @Test("the end of an XA transaction whose XA PREPARE was purged holds the server")
     func purgedPrepare() async throws {
-        let servers = try await FailoverServers.start()
+        let servers = try await Site.forFailover()
         let former = servers["db1"]
         try await former.execute(MySQLServer.preparing("old", "INSERT INTO safe.t VALUES (1, 1)") + "; FLUSH BINARY LOGS")
         let last = try #require(try await former.query("SHOW BINARY LOGS").last?.first)
@@ -146,7 +146,7 @@ extension IntegrationTests.LongFailover {
     }
 }
 
-extension FailoverServers {
+extension Site {
     /// Cuts db1 off, and runs these statements there in this order, each in a session of its own. Returns when db2 is the primary, and the cluster can
     /// reach db1 again.
     fileprivate func leaveSurplus(_ statements: [String]) async throws {
@@ -166,20 +166,6 @@ extension FailoverServers {
         try await waitForPrimary(otherThan: "db1")
         link(to: "db1").repair()
     }
-
-    /// Expects that all servers replicate, and have the same rows and the same prepared transactions.
-    fileprivate func expectEqualServers() async throws {
-        let primary = self[try await settle()]
-        let executed = try await primary.executedGTIDSet()
-        for name in names {
-            let server = self[name]
-            try await server.waitToApply(executed)
-            #expect(try await server.executedGTIDSet() == executed, "\(name)")
-            #expect(try await server.tableChecksums("safe") == primary.tableChecksums("safe"), "\(name)")
-            #expect(try await server.preparedXA() == primary.preparedXA(), "\(name)")
-            #expect(try await server.query("SHOW DATABASES LIKE 'kingbus%'").isEmpty, "\(name)")
-        }
-    }
 }
 
 extension MySQLServer {
@@ -191,7 +177,4 @@ extension MySQLServer {
     static func preparing(_ xid: String, _ changes: String) -> String {
         "XA START '\(xid)'; \(changes); XA END '\(xid)'; XA PREPARE '\(xid)'"
     }
-
-    /// The names of the prepared XA transactions, sorted.
-    func preparedXA() async throws -> [String] { try await query("XA RECOVER").compactMap(\.last).sorted() }
 }

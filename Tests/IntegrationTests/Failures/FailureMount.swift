@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A small file system that is mounted on a folder. It is unmounted when the last reference is released.
 final class SmallDisk: Sendable {

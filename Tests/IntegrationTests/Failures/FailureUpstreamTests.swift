@@ -13,7 +13,7 @@ extension IntegrationTests {
             try await primary.execute(Self.traffic)
             let wrong = "not the right one"
             let node = try NodeProcess("n1", upstreamPort: primary.port, as: .init(password: wrong), flags: [])
-            _ = try node.launch()
+            try node.launch()
 
             let report = try await node.waitForUpstream("connecting", alert: "upstream_access_denied")
             let reason = try #require(report.upstream.reason)
@@ -50,7 +50,7 @@ extension IntegrationTests {
             let executed = try await primary.executedGTIDSet()
             try await primary.stop()
             let node = try NodeProcess("n1", upstreamPort: primary.port, as: .init(), flags: [])
-            _ = try node.launch()
+            try node.launch()
 
             let report = try await node.waitForUpstream("connecting", alert: "upstream_unreachable")
             let reason = try #require(report.upstream.reason)
@@ -67,7 +67,7 @@ extension IntegrationTests {
             let primary = try await MySQLServer.start("primary", options: ["--gtid-mode=OFF"])
             try await primary.create()
             let node = try NodeProcess("n1", upstreamPort: primary.port, as: .init(), flags: [])
-            _ = try node.launch()
+            try node.launch()
 
             let report = try await node.waitForUpstream("blocked", alert: "upstream_gtid_mode")
             #expect(report.upstream.reason?.contains("gtid_mode=OFF") == true, "\(report)")
@@ -87,7 +87,7 @@ extension IntegrationTests {
             try await primary.writeAnonymously("INSERT INTO shop.t VALUES (3)")
             try await primary.execute("INSERT INTO shop.t VALUES (4)")
             let node = try NodeProcess("n1", upstreamPort: primary.port, as: .init(), flags: [])
-            _ = try node.launch()
+            try node.launch()
 
             let report = try await node.waitForUpstream("blocked", alert: "upstream_anonymous_transaction")
             #expect(report.upstream.reason?.contains("binlog.00000") == true, "\(report)")

@@ -11,26 +11,29 @@ extension IntegrationTests {
         func killedUnderTraffic() async throws {
             let plan = KillPlan.make()
             print("kill -9: KINGBUS_SEED=\(plan.seed), \(plan.moments.count) kills, big transactions of \(plan.bigBytes >> 20) MiB")
-            async let starting = MySQLServer.start("primary", options: ["--binlog-expire-logs-seconds=0"])
-            let replica = try await MySQLServer.start("replica", options: ["--super-read-only=ON"])
-            let primary = try await starting
-            try await primary.create()
-            let node = try await NodeProcess.start(upstreamPort: primary.port, flags: ["--segment-size", "16MiB"])
+            let site = try await Site(
+                [("primary", ["--binlog-expire-logs-seconds=0"]), ("replica", ["--super-read-only=ON"])], nodes: 1, isStandalone: true,
+                flags: ["--segment-size", "16MiB"]
+            ).start()
+            let (primary, replica, node) = (site.primary, site.replicas[0], site.node)
             try await replica.replicate(fromPort: node.mysqlPort)
-            let traffic = try await KillTraffic.start(on: primary, seed: plan.seed)
+            let client = try await site.mixedClient(seed: plan.seed)
             let began = ContinuousClock.now
 
-            let killsInside = try await carryOut(plan, on: node, primary, replica)
+            let killsInside = try await client.write {
+                let inside = try await carryOut(plan, on: node, primary, replica)
+                try await site.cluster.waitUntilAllAreReady()
+                try await primary.execute("INSERT INTO kills.keyless VALUES (0, 'after all kills')")
+                return inside
+            }
 
-            try await eventually("the node to be ready") { try await node.get("/readyz").status == 200 }
-            try await traffic.stop()
             let stopped = ContinuousClock.now
             let executed = try await primary.executedGTIDSet()
             try await replica.waitToApply(executed, within: .seconds(300))
             let caughtUp = ContinuousClock.now
             try #require(try await replica.replicationProblems() == [])
             let checksums = try await primary.tableChecksums("kills")
-            #expect(checksums.count == 4)
+            #expect(checksums.count == 3)
             #expect(try await replica.executedGTIDSet() == executed)
             #expect(try await replica.tableChecksums("kills") == checksums)
             #expect(try await node.report().executedGTIDSet == executed)
@@ -38,7 +41,7 @@ extension IntegrationTests {
 
             let segments = try node.segmentFiles
             try await Mysqlbinlog.decode(segments, options: ["--verify-binlog-checksum"], output: "/dev/null")
-            let rebuilt = try await MySQLServer.start("rebuilt", options: TrafficServers.quickOptions)
+            let rebuilt = try await MySQLServer.start("rebuilt", options: MySQLServer.quickOptions)
             try await Mysqlbinlog.replay(segments, into: rebuilt)
             #expect(try await rebuilt.tableChecksums("kills") == checksums)
             #expect(try await rebuilt.executedGTIDSet() == executed)
@@ -88,28 +91,18 @@ extension IntegrationTests {
                         current = transaction
                         committing = Task { try await primary.execute(transaction.sql, within: .seconds(600)) }
                     }
-                    try await waitUntilStored(before + bytes, on: node)
+                    try await node.waitToStore(bytes: before + bytes)
                     wholeBytes = before + UInt64(plan.bigBytes)
                 }
                 await node.kill()
                 // On a busy machine the whole transaction may have been stored before the kill.
                 if let wholeBytes, try node.segmentBytes < wholeBytes { inside += 1 }
-                _ = try node.launch()
+                try node.launch()
                 if current?.isXA != true { try #require(try await replica.replicationProblems() == []) }
             }
             try await finishXA()
             try await committing?.value
             return inside
-        }
-
-        /// Checks more often than `eventually`. Between two checks of that, a fast node could store the whole transaction.
-        private func waitUntilStored(_ bytes: UInt64, on node: NodeProcess) async throws {
-            let clock = ContinuousClock()
-            let end = clock.now + .seconds(120)
-            while try node.segmentBytes < bytes {
-                guard clock.now < end else { throw TimedOut("\(bytes) bytes to be stored", .seconds(120)) }
-                try await clock.sleep(for: .milliseconds(1))
-            }
         }
     }
 }

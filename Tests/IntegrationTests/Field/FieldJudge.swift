@@ -22,28 +22,28 @@ struct Violation: Error, CustomStringConvertible {
 
 /// Checks, with SQL only, what a healthy status promises. A judge is for one period of health, in which the clients pause.
 struct FieldJudge {
-    private let site: FieldSite
-    private let clients: FieldClients
+    private let site: Site
+    private let load: FieldLoad
     private let began = ContinuousClock.now
     /// The rows of the event at the primary when the judge first looked.
     private var firstBeats: Set<Int>?
 
-    init(_ site: FieldSite, _ clients: FieldClients) {
+    init(_ site: Site, _ load: FieldLoad) {
         self.site = site
-        self.clients = clients
+        self.load = load
     }
 
     /// What is wrong at this moment; nil if nothing is. A replica may only be behind, so the caller asks again for a while.
     mutating func objection() async -> Violation? {
         do {
-            guard let primary = try await site.primary() else { return Violation(kind: .writable, evidence: "no primary is named") }
-            guard clients.servers(reportingAfter: began).contains(primary) else {
-                if !clients.isCrowded(primary) { clients.send(to: primary) }
+            guard let primary = try await site.namedPrimary() else { return Violation(kind: .writable, evidence: "no primary is named") }
+            guard load.servers(reportingAfter: began).contains(primary) else {
+                if !load.isCrowded(primary) { load.clients.send(to: primary) }
                 return Violation(kind: .noCommit, evidence: "at \(primary)")
             }
             if let violation = try await checkWritable(primary) { return violation }
             try await finishPrepared(at: primary)
-            let reported = clients.reported
+            let reported = load.clients.reported
             for name in site.names {
                 let missing = try await Self.missing(reported, at: name, of: site)
                 if !missing.isEmpty { return Violation(kind: .missing, evidence: "\(name) lacks \(Self.list(missing, reported))") }
@@ -65,7 +65,7 @@ struct FieldJudge {
 
     /// Commits the XA transactions whose clients have lost their connection, as a transaction manager does.
     private func finishPrepared(at primary: String) async throws {
-        guard !clients.waits(at: primary) else { return }
+        guard load.clients.waiting(at: primary).isEmpty else { return }
         for row in try await site.run("XA RECOVER", on: primary, within: .seconds(10)) {
             try await site.run("XA COMMIT '\(row[3])'", on: primary, within: .seconds(10))
         }
@@ -102,7 +102,7 @@ struct FieldJudge {
     // MARK: - Reported commits
 
     /// The numbers in one ledger of a server.
-    static func numbers(in ledger: String, at name: String, of site: FieldSite) async throws -> Set<Int> {
+    static func numbers(in ledger: String, at name: String, of site: Site) async throws -> Set<Int> {
         do {
             return Set(try await site.run("SELECT id FROM \(ledger)", on: name, within: .seconds(10)).compactMap { Int($0[0]) })
         } catch let error as CommandFailed where error.description.contains("42S02") {
@@ -111,7 +111,7 @@ struct FieldJudge {
         }
     }
 
-    private static func missing(_ reported: [Int: String], at name: String, of site: FieldSite) async throws -> Set<Int> {
+    private static func missing(_ reported: [Int: String], at name: String, of site: Site) async throws -> Set<Int> {
         var missing: Set<Int> = []
         for ledger in FieldWorkload.ledgers {
             missing.formUnion(Set(reported.keys).subtracting(try await numbers(in: ledger, at: name, of: site)))
@@ -121,7 +121,7 @@ struct FieldJudge {
 
     /// Looks for reported commits that no server has. It finds none if a server does not answer.
     func loss() async -> Violation? {
-        let reported = clients.reported
+        let reported = load.clients.reported
         var lost = Set(reported.keys)
         for name in site.names { lost.formIntersection((try? await Self.missing(reported, at: name, of: site)) ?? []) }
         return lost.isEmpty ? nil : Violation(kind: .lost, evidence: Self.list(lost, reported))

@@ -9,8 +9,8 @@ struct FieldRun {
     private static let parallel = ProcessInfo.processInfo.environment["KINGBUS_PARALLEL"].flatMap { Int($0) } ?? 3
 
     private let plan: FieldPlan
-    private let site: FieldSite
-    private let clients: FieldClients
+    private let site: Site
+    private let load: FieldLoad
     private var user: FieldUser
 
     /// Runs plans, prints a line for each, and records each violation as an issue. The logs of a failed run stay in the temporary folder.
@@ -41,11 +41,11 @@ struct FieldRun {
 
     /// - Returns: the codes of the alerts and refusals that the user had to follow.
     private static func run(_ plan: FieldPlan) async throws -> [String] {
-        let site = try await FieldSite(plan)
-        let clients = FieldClients(at: site, plan.workload)
-        let writing = Task { await clients.run() }
+        let site = try await Site.forField(plan)
+        let load = FieldLoad(at: site, plan.workload)
+        let writing = Task { await load.run() }
         defer { writing.cancel() }
-        var run = FieldRun(plan: plan, site: site, clients: clients, user: FieldUser(site, clients))
+        var run = FieldRun(plan: plan, site: site, load: load, user: FieldUser(site, load))
         site.note("\(plan)")
         do {
             try await run.setUp()
@@ -65,18 +65,18 @@ struct FieldRun {
     // MARK: - Before the fault
 
     private mutating func setUp() async throws {
-        let account = FailoverServers.account
+        let account = Site.failoverAccount
         // A filter of the binlog would leave this statement out before Kingbus is there.
         for name in site.names { try await site.run("SET sql_log_bin = OFF; CREATE DATABASE diary", on: name) }
         try await site.run(
             """
-            CREATE USER \(account.name) IDENTIFIED BY '\(account.password)'; \(FailoverServers.grants); \(FieldWorkload.schema(plan.workload))
+            CREATE USER \(account.name) IDENTIFIED BY '\(account.password)'; \(Site.failoverGrants); \(FieldWorkload.schema(plan.workload))
             """, on: "db1", within: .seconds(120))
         for change in plan.changes(.start) {
             guard let sql = change.setting.preparation?.sql else { continue }
             for name in change.setting.place == .all ? site.names : [site.names[change.server]] { try await site.run(sql, on: name) }
         }
-        for node in site.cluster.nodes { _ = try node.launch() }
+        for node in site.cluster.nodes { try node.launch() }
         // If the nodes cannot read from the server, `servers add` has to say why.
         try? await site.cluster.waitUntilAllAreReady(within: .seconds(30))
         try await user.insist(on: site.addCommand("db1"), about: "db1")
@@ -101,7 +101,7 @@ struct FieldRun {
     private func roles() async throws -> [String] {
         var primary: String?
         try await eventually("a primary") {
-            primary = try await site.primary()
+            primary = try await site.namedPrimary()
             return primary != nil
         }
         return site.names.filter { $0 == primary } + site.names.filter { $0 != primary }
@@ -146,7 +146,7 @@ struct FieldRun {
     private mutating func strike() async throws {
         let (fault, late) = (plan.fault, plan.changes(.beforeFault))
         let resumed = ContinuousClock.now
-        try await user.waitForWrites(isPromised: false) { [clients] in !clients.servers(reportingAfter: resumed).isEmpty }
+        try await user.waitForWrites(isPromised: false) { [load] in !load.servers(reportingAfter: resumed).isEmpty }
         let roles = try await roles()
         let primary = roles[0]
         let maintained = plan.maintenance.map { $0 == .cluster ? [] : [$0 == .primary ? primary : roles[1]] }
@@ -162,11 +162,11 @@ struct FieldRun {
             try await watchMaintenance(of: roles, since: epoch)
             try await control(["maintenance", "off"] + maintained)
         }
-        try await user.waitForWrites(isPromised: fault.needsNoPerson && late.isEmpty) { [clients, site] in
-            clients.servers(reportingAfter: struck).contains { $0 != primary || !site.isDown(primary) }
+        try await user.waitForWrites(isPromised: fault.needsNoPerson && late.isEmpty) { [load, site] in
+            load.servers(reportingAfter: struck).contains { $0 != primary || !site.isDown(primary) }
         }
         if !site.isRunning(primary), fault.repair == .trim {
-            try await site.control(["servers", "trim", site[primary].folder.file("data")])
+            try await site.control(["servers", "trim", site[primary].folder.path("data")])
         }
         if !site.isRunning(primary), fault.repair == .restoreBackup { try await site.restoreBackup(at: primary) }
         try await endFaults()
@@ -182,7 +182,7 @@ struct FieldRun {
     /// Looks, for longer than an automatic failover takes, for a change of the primary that the maintenance forbids.
     private func watchMaintenance(of roles: [String], since epoch: UInt64) async throws {
         let isRequested = [.plannedChange, .forcedChange, .adoption].contains(plan.fault.kind)
-        var forbidden: FailoverServers.Report.Primary?
+        var forbidden: ServersReport.Primary?
         try? await eventually("a change of the primary", within: FieldUser.noticeTime + .seconds(1)) {
             let primary = try await site.overview().primary
             if plan.maintenance == .replica ? primary.server == roles[1] : primary.epoch > epoch && !isRequested { forbidden = primary }
@@ -197,9 +197,9 @@ struct FieldRun {
         case .link: site.cutOff(primary)
         case .nodes: await site.cluster.kill(site.cluster.nodes.map(\.name))
         }
-        if plan.workload.contains(.bulk) { clients.send(to: primary, FieldWorkload.bulkTransaction) }
+        if plan.workload.contains(.bulk) { load.clients.send(to: primary, FieldWorkload.bulkTransaction) }
         // Clients do not pile up if the server refuses them, or does not wait for Kingbus.
-        try? await eventually("clients to wait", within: .seconds(2.5)) { clients.isCrowded(primary) }
+        try? await eventually("clients to wait", within: .seconds(2.5)) { load.isCrowded(primary) }
     }
 
     private func cause(_ kind: FieldFault.Kind, _ roles: [String]) async throws {
@@ -222,7 +222,7 @@ struct FieldRun {
             await site[primary].kill()
             if kind != .restart {
                 try await site.run("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF", on: replica, within: .seconds(90))
-                clients.learn(of: replica)
+                load.learn(of: replica)
             }
             // Kingbus refuses a server that lacks transactions. The alerts then show what to do.
             if kind == .adoption { try await site.control(["servers", "adopt", replica, "--timeout", "15s"]) }
@@ -240,10 +240,10 @@ struct FieldRun {
         case .killLeader: try await killLeader()
         case .killFormer: await site[former].kill()
         case .killPrimary:
-            guard let primary = try await site.primary() else { break }
+            guard let primary = try await site.namedPrimary() else { break }
             await site[primary].kill()
             // With only two servers, there may be no other candidate.
-            try? await eventually("another primary", within: .seconds(8)) { try await site.primary().map { $0 != primary } == true }
+            try? await eventually("another primary", within: .seconds(8)) { try await site.namedPrimary().map { $0 != primary } == true }
         }
         try await endFaults()
     }
@@ -255,7 +255,7 @@ struct FieldRun {
 
     /// Starts the nodes that were killed. It is for the user to find out whether they get ready.
     private func launchNodes() throws {
-        for node in site.cluster.nodes where node.pid == nil { _ = try node.launch() }
+        for node in site.cluster.nodes where node.pid == nil { try node.launch() }
     }
 
     private func endFaults() async throws {

@@ -28,19 +28,19 @@ extension FieldSetting {
     static let connectionControl = option("plugin_load_add=connection_control.so", at: .all)
     static let oldPlugin = FieldSetting(
         name: "the old semi-sync plugin in my.cnf", place: .all,
-        preparation: Preparation(lines: ["plugin_load_add=semisync_master.so"], omitted: [FieldSite.semiSyncPlugin])
+        preparation: Preparation(lines: ["plugin_load_add=semisync_master.so"], omitted: [Site.semiSyncPlugin])
     ).only(.v80, .v84)
     static let installedOldPlugin = FieldSetting(
         name: "the old semi-sync plugin, installed", place: .all,
         preparation: Preparation(
-            omitted: [FieldSite.semiSyncPlugin], sql: "INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so'")
+            omitted: [Site.semiSyncPlugin], sql: "INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so'")
     ).only(.v80, .v84)
     static let role = FieldSetting(
         name: "privileges through a role", place: .primary,
         preparation: Preparation(
             sql: """
                 REVOKE ALL PRIVILEGES, GRANT OPTION FROM kingbus; CREATE ROLE keeper;
-                \(FailoverServers.grants.replacing("TO kingbus", with: "TO keeper"));
+                \(Site.failoverGrants.replacing("TO kingbus", with: "TO keeper"));
                 GRANT keeper TO kingbus; SET DEFAULT ROLE keeper TO kingbus
                 """))
 

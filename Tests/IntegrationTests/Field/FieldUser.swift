@@ -14,8 +14,8 @@ struct FieldUser {
     private static let maxAttempts = 3
     private static let pollInterval = Duration.milliseconds(300)
 
-    private let site: FieldSite
-    private let clients: FieldClients
+    private let site: Site
+    private let load: FieldLoad
     /// Since when each hint of the present alerts stands.
     private var standing: [Hint: ContinuousClock.Instant] = [:]
     private var attempts: [Hint: Int] = [:]
@@ -24,9 +24,9 @@ struct FieldUser {
     /// The codes of the alerts and refusals whose hints the user has followed.
     private(set) var followed: [String] = []
 
-    init(_ site: FieldSite, _ clients: FieldClients) {
+    init(_ site: Site, _ load: FieldLoad) {
         self.site = site
-        self.clients = clients
+        self.load = load
     }
 
     // MARK: - Commands
@@ -61,7 +61,7 @@ struct FieldUser {
         let end = ContinuousClock.now + Self.maxWait
         var period: (check: FieldJudge, began: ContinuousClock.Instant)?
         var objection: Violation?
-        defer { clients.pause(false) }
+        defer { load.pause(false) }
         while true {
             let status = try await look()
             if let status, status.isHealthy {
@@ -71,15 +71,15 @@ struct FieldUser {
                     throw await period.check.loss() ?? objection
                 }
                 if settled < .now {
-                    clients.pause(true)
-                    if period == nil { period = (FieldJudge(site, clients), .now) }
+                    load.pause(true)
+                    if period == nil { period = (FieldJudge(site, load), .now) }
                     objection = await period?.check.objection()
                     if objection == nil { continue }
                 }
             } else {
                 if period != nil { lastAction = .now }
                 (period, objection) = (nil, nil)
-                clients.pause(false)
+                load.pause(false)
                 if let status { await react(to: status) }
                 try await checkProgress(until: end)
             }
@@ -125,7 +125,7 @@ struct FieldUser {
 
     private func checkProgress(until end: ContinuousClock.Instant) async throws {
         guard lastAction + Self.maxIdleTime < .now || end < .now else { return }
-        throw await FieldJudge(site, clients).loss()
+        throw await FieldJudge(site, load).loss()
             ?? Violation(kind: lastComplaints == "healthy" ? .noCommit : .stuck, evidence: lastComplaints)
     }
 
@@ -222,7 +222,7 @@ struct FieldUser {
     /// Repeats on the primary the reported commits that only a held server has, as the manual says.
     private func carryOver(from name: String) async throws {
         guard let primary = try await primary() else { throw CommandFailed(description: "there is no primary for the commits of \(name)") }
-        let reported = Set(clients.reported.keys)
+        let reported = Set(load.clients.reported.keys)
         for ledger in FieldWorkload.ledgers {
             let kept = try await FieldJudge.numbers(in: ledger, at: name, of: site).intersection(reported)
             let numbers = kept.subtracting(try await FieldJudge.numbers(in: ledger, at: primary, of: site)).sorted()

@@ -116,10 +116,10 @@ extension IntegrationTests {
             }
             let tables = undone.flatMap { ["--table", "\(database).t\($0)"] }
             let result = try await Command.flashback(
-                (way == .apply ? ["--apply", server.url] : output + ["-o", folder.file("undo")]) + tables + selection)
+                (way == .apply ? ["--apply", server.url] : output + ["-o", folder.path("undo")]) + tables + selection)
             try #require(result.status == .code(0), "\(way): \(result.errors)")
-            if way == .binlog { try await server.decode(folder.file("undo"), to: folder.file("decoded")) }
-            if way != .apply { try await server.run(path: folder.file(way == .sql ? "undo" : "decoded"), options: ["--binary-mode"]) }
+            if way == .binlog { try await server.decode(folder.path("undo"), to: folder.path("decoded")) }
+            if way != .apply { try await server.run(path: folder.path(way == .sql ? "undo" : "decoded"), options: ["--binary-mode"]) }
             let comparisons = try await TwinTable.compare(
                 undone.map { TwinTable(name: "t\($0)") }, in: database, zone: "+00:00", on: server)
             for (number, comparison) in zip(undone, comparisons) { #expect(comparison == .same, "\(way): \(cases[number])") }

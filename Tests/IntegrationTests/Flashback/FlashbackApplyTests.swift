@@ -174,8 +174,8 @@ extension IntegrationTests {
             // The same with SQL, after the changes were made again.
             let folder = try TemporaryFolder("undo")
             for (input, name) in [(try #require(try server.binlogFiles.last), "redo.sql"), (file, "undo.sql")] {
-                _ = try await Command.succeed(Repository.program("flashback"), ["-o", folder.file(name), input])
-                try await server.query(contentsOf: folder.file(name))
+                _ = try await Command.succeed(Repository.program("flashback"), ["-o", folder.path(name), input])
+                try await server.query(contentsOf: folder.path(name))
                 #expect(try await server.flashbackSums(of: tables) == (name == "redo.sql" ? after : before))
             }
         }
@@ -286,7 +286,7 @@ extension IntegrationTests {
                 let aim = (undone.flatMap { Int($0) } ?? 0) + 200
                 let process = try ChildProcess(
                     Repository.program("flashback"), ["--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil],
-                    standardError: folder.file("errors"))
+                    standardError: folder.path("errors"))
                 // With longer pauses between the checks, a fast run could end before the next one.
                 try await eventually("\(aim) transactions to be undone, or all", pausingUpTo: .milliseconds(10)) {
                     if !process.isRunning { return true }

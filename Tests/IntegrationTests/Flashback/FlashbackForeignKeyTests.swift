@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests.Flashback {
@@ -30,14 +31,14 @@ extension IntegrationTests.Flashback {
         let file = try await server.binlog(of: Self.orphans + cascades)
         let after = try await server.flashbackSums(of: ["parent", "child"])
         let folder = try TemporaryFolder("undo")
-        try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), file])
-        try await Mysqlbinlog.replay([folder.file("undo")], into: server)
+        try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), file])
+        try await Mysqlbinlog.replay([folder.path("undo")], into: server)
         #expect(try await server.flashbackSums(of: ["parent", "child"]) == before)
-        try await Self.flashback(["--output", "binlog", "-o", folder.file("redo"), folder.file("undo")])
-        try await Mysqlbinlog.replay([folder.file("redo")], into: server)
+        try await Self.flashback(["--output", "binlog", "-o", folder.path("redo"), folder.path("undo")])
+        try await Mysqlbinlog.replay([folder.path("redo")], into: server)
         #expect(try await server.flashbackSums(of: ["parent", "child"]) == after)
-        try await Self.flashback(["-o", folder.file("undo.sql"), file])
-        try await server.query(contentsOf: folder.file("undo.sql"))
+        try await Self.flashback(["-o", folder.path("undo.sql"), file])
+        try await server.query(contentsOf: folder.path("undo.sql"))
         #expect(try await server.flashbackSums(of: ["parent", "child"]) == before)
     }
 
@@ -67,8 +68,8 @@ extension IntegrationTests.Flashback {
 
         let folder = try TemporaryFolder("undo")
         try await server.query("SET foreign_key_checks=0; INSERT INTO fb.parent VALUES (1, 1); INSERT INTO fb.child VALUES (10, 1)")
-        try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), server.binlog(2), server.binlog(4)])
-        try await Self.replay(folder.file("undo"), into: server)
+        try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), server.binlog(2), server.binlog(4)])
+        try await Self.replay(folder.path("undo"), into: server)
         #expect(try await server.query(sums) == before)
     }
 }

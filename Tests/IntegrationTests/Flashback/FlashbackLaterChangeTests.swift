@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -59,11 +60,11 @@ private struct LaterBench {
 
     private func undoByBinlog(_ arguments: [String], place: SourceLocation = #_sourceLocation) async throws {
         let folder = try TemporaryFolder("undo")
-        let result = try await Command.flashback(["--output", "binlog", "--type", "delete", "-o", folder.file("undo")] + arguments)
+        let result = try await Command.flashback(["--output", "binlog", "--type", "delete", "-o", folder.path("undo")] + arguments)
         #expect(result.status == .code(0), "\(result.errors)", sourceLocation: place)
         guard result.status == .code(0) else { return }
-        try await server.decode(folder.file("undo"), to: folder.file("decoded"))
-        try await server.run(path: folder.file("decoded"), options: ["--binary-mode"])
+        try await server.decode(folder.path("undo"), to: folder.path("decoded"))
+        try await server.run(path: folder.path("decoded"), options: ["--binary-mode"])
     }
 
     // MARK: - Copies
@@ -179,14 +180,14 @@ private struct LaterBench {
         // The names for --where are those of the CREATE TABLE.
         #expect(try await flashback(["--type", "delete", "--where", "a=10", file]).contains("(`k`, `b`, `a`) VALUES (1, 20, 10)"))
 
-        let alone = folder.file("copy.000001")
+        let alone = folder.path("copy.000001")
         try FileManager.default.copyItem(atPath: file, toPath: alone)
         #expect(try await flashback(["--check", "--output", "binlog", "--type", "delete", alone]).contains("the wrong columns"))
 
         // The server has the later files of a copy.
         file = try await log(given: "DO 0", "\(creation); DELETE FROM t WHERE k = 1")
         try await run(alteration)
-        let copy = folder.file("moved.000001")
+        let copy = folder.path("moved.000001")
         try FileManager.default.copyItem(atPath: file, toPath: copy)
         try await flashback(["--apply", server.url, "--type", "delete", "--old-schema", server.url, copy], 64)
         try await flashback(["--apply", server.url, "--type", "delete", copy])

@@ -40,11 +40,11 @@ private struct RareTableBench {
     /// Writes an output, and returns what the client makes of it.
     private func undo(by output: String, _ arguments: [String], client: [String] = []) async throws -> CommandResult {
         let folder = try TemporaryFolder("undo")
-        let written = try await Command.flashback(["--output", output, "-o", folder.file("sql")] + arguments)
+        let written = try await Command.flashback(["--output", output, "-o", folder.path("sql")] + arguments)
         try #require(written.status == .code(0), "\(written.errors)")
-        if output == "binlog" { try await server.decode(folder.file("sql"), to: folder.file(output)) }
+        if output == "binlog" { try await server.decode(folder.path("sql"), to: folder.path(output)) }
         defer { withExtendedLifetime(folder) {} }
-        return try await server.output(of: folder.file(output), options: ["--binary-mode"] + client)
+        return try await server.output(of: folder.path(output), options: ["--binary-mode"] + client)
     }
 
     private func read(_ query: String) async throws -> [String] { try await server.query("USE r; \(query)").flatMap(\.self) }

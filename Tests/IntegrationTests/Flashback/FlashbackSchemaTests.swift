@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -46,9 +47,9 @@ extension IntegrationTests {
                 let file = try await server.binlog(of: "SET NAMES utf8mb4;" + Self.changes)
                 #expect(try await server.flashbackSums(of: Self.tables) != before)
                 #expect(try await Self.flashback(["--check", file]).status == .code(4))
-                let undone = try await Self.flashback(["--schema", schema, "-o", folder.file("undo.sql"), file])
+                let undone = try await Self.flashback(["--schema", schema, "-o", folder.path("undo.sql"), file])
                 #expect(undone.status == .code(0), "\(undone.errors)")
-                try await server.query(contentsOf: folder.file("undo.sql"))
+                try await server.query(contentsOf: folder.path("undo.sql"))
                 #expect(try await server.flashbackSums(of: Self.tables) == before)
             }
         }
@@ -172,9 +173,9 @@ extension IntegrationTests {
             let before = try await server.flashbackSums(of: ["j"])
             let file = try await server.binlog(of: "UPDATE fb.j SET j='{}' WHERE id<4; UPDATE fb.j SET n=2; DELETE FROM fb.j WHERE id<4")
             let folder = try TemporaryFolder("undo")
-            let undone = try await Self.flashback(["-o", folder.file("undo.sql"), file])
+            let undone = try await Self.flashback(["-o", folder.path("undo.sql"), file])
             #expect(undone.status == .code(0), "\(undone.errors)")
-            try await server.query(contentsOf: folder.file("undo.sql"))
+            try await server.query(contentsOf: folder.path("undo.sql"))
             #expect(try await server.flashbackSums(of: ["j"]) == before)
             for id in [4, 5] {
                 let file = try await server.binlog(of: "DELETE FROM fb.j WHERE id=\(id)")
@@ -193,12 +194,12 @@ extension IntegrationTests {
             let folder = try TemporaryFolder("undo")
             for output in ["sql", "binlog"] {
                 let file = try await server.binlog(of: "UPDATE fb.t SET n=n+10; DELETE FROM fb.t WHERE id=2")
-                let undone = try await Self.flashback(["--where", "id=2", "--output", output, "-o", folder.file("undo"), file])
+                let undone = try await Self.flashback(["--where", "id=2", "--output", output, "-o", folder.path("undo"), file])
                 #expect(undone.status == .code(0) && undone.errors.contains("only some of the changes are undone"), "\(undone.errors)")
                 if output == "sql" {
-                    try await server.query(contentsOf: folder.file("undo"))
+                    try await server.query(contentsOf: folder.path("undo"))
                 } else {
-                    try await Mysqlbinlog.replay([folder.file("undo")], into: server)
+                    try await Mysqlbinlog.replay([folder.path("undo")], into: server)
                 }
                 #expect(try await server.query("SELECT * FROM fb.t ORDER BY id") == [["1", "11"], ["2", "2"], ["3", "13"]])
                 try await server.execute("UPDATE fb.t SET n=id")

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests.Flashback {
@@ -19,12 +20,12 @@ extension IntegrationTests.Flashback {
         let folder = try TemporaryFolder("undo")
         let url = "mysql://root@127.0.0.1:\(server.port)/binlog.000002"
         let undone = try await Command.run(
-            Repository.program("flashback"), ["--output", "binlog", "-o", folder.file("undo"), url], environment: ["MYSQL_PWD": ""],
+            Repository.program("flashback"), ["--output", "binlog", "-o", folder.path("undo"), url], environment: ["MYSQL_PWD": ""],
             within: .seconds(300))
         #expect(undone.status == .code(0) && undone.errors.contains("were copied into"), "\(undone.errors)")
-        try await Self.flashback(["--output", "binlog", "-o", folder.file("same"), server.binlog(2), server.binlog(3)])
-        #expect(try Data(contentsOf: URL(filePath: folder.file("undo"))) == Data(contentsOf: URL(filePath: folder.file("same"))))
-        try await Self.replay(folder.file("undo"), into: server)
+        try await Self.flashback(["--output", "binlog", "-o", folder.path("same"), server.binlog(2), server.binlog(3)])
+        #expect(try Data(contentsOf: URL(filePath: folder.path("undo"))) == Data(contentsOf: URL(filePath: folder.path("same"))))
+        try await Self.replay(folder.path("undo"), into: server)
         #expect(try await server.query(tables) == before)
     }
 }

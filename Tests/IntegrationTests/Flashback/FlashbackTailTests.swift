@@ -30,11 +30,11 @@ extension IntegrationTests {
             let folder = try TemporaryFolder("tail")
             let input = "mysql://root@127.0.0.1:\(primary.port)"
             let undone = try await Self.flashback(
-                ["--not-in", admin[1], "--schema", input, "-o", folder.file("undo.sql"), input])
+                ["--not-in", admin[1], "--schema", input, "-o", folder.path("undo.sql"), input])
             #expect(undone.status == .code(0), "\(undone.errors)")
             #expect(undone.errors.contains("the leader of term") && undone.errors.contains("were copied into"), "\(undone.errors)")
             #expect(!undone.errors.contains("the cluster replicates from"))
-            try await primary.query(contentsOf: folder.file("undo.sql"))
+            try await primary.query(contentsOf: folder.path("undo.sql"))
             #expect(try await primary.flashbackSums(of: ["t"]) == replica.flashbackSums(of: ["t"]))
 
             // Segments that are named one by one are read up to the same entry as their directory.
@@ -86,8 +86,8 @@ extension IntegrationTests {
             let disk = try await StalledDisk()
             try disk.begin("flashback")
             let process = try ChildProcess(
-                try Repository.program("flashback"), ["-o", folder.file("undo.sql"), file], environment: disk.environment(of: "flashback"),
-                standardOutput: folder.file("output"), standardError: folder.file("errors"))
+                try Repository.program("flashback"), ["-o", folder.path("undo.sql"), file], environment: disk.environment(of: "flashback"),
+                standardOutput: folder.path("output"), standardError: folder.path("errors"))
             try await eventually("an unfinished file, or the end", within: .seconds(120)) {
                 if !process.isRunning { return true }
                 return try !Self.unfinished(folder).isEmpty
@@ -96,7 +96,7 @@ extension IntegrationTests {
             process.signal(signal)
             #expect(try await process.exit(within: .seconds(30)) == .signal(signal))
             #expect(try Self.unfinished(folder).isEmpty)
-            #expect(!FileManager.default.fileExists(atPath: folder.file("undo.sql")))
+            #expect(!FileManager.default.fileExists(atPath: folder.path("undo.sql")))
         }
 
         private static func unfinished(_ folder: TemporaryFolder) throws -> [String] {

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -16,12 +17,12 @@ extension IntegrationTests {
             #expect(before != after)
 
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), file])
-            try await Mysqlbinlog.replay([folder.file("undo")], into: server)
+            try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), file])
+            try await Mysqlbinlog.replay([folder.path("undo")], into: server)
             #expect(try await server.flashbackSums(of: FlashbackWorkload.mysqlTables) == before)
 
-            try await Self.flashback(["--output", "binlog", "-o", folder.file("redo"), folder.file("undo")])
-            try await Mysqlbinlog.replay([folder.file("redo")], into: server)
+            try await Self.flashback(["--output", "binlog", "-o", folder.path("redo"), folder.path("undo")])
+            try await Mysqlbinlog.replay([folder.path("redo")], into: server)
             #expect(try await server.flashbackSums(of: FlashbackWorkload.mysqlTables) == after)
         }
 
@@ -39,12 +40,12 @@ extension IntegrationTests {
             #expect(before != after)
 
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), server.binlog(2)])
-            try await Self.replay(folder.file("undo"), into: server)
+            try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), server.binlog(2)])
+            try await Self.replay(folder.path("undo"), into: server)
             #expect(try await server.query(Self.mariaDBSums) == before)
 
-            try await Self.flashback(["--output", "binlog", "-o", folder.file("redo"), folder.file("undo")])
-            try await Self.replay(folder.file("redo"), into: server)
+            try await Self.flashback(["--output", "binlog", "-o", folder.path("redo"), folder.path("undo")])
+            try await Self.replay(folder.path("redo"), into: server)
             #expect(try await server.query(Self.mariaDBSums) == after)
         }
 
@@ -68,8 +69,8 @@ extension IntegrationTests {
                     UPDATE fb.t SET id=id+10;
                     """)
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), kept])
-            try await Mysqlbinlog.replay([folder.file("undo")], into: server)
+            try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), kept])
+            try await Mysqlbinlog.replay([folder.path("undo")], into: server)
             #expect(try await server.flashbackSums(of: ["t", "nokey"]) == before)
 
             let refused = try await server.binlog(
@@ -111,8 +112,8 @@ extension IntegrationTests {
             let file = try await server.binlog(of: FlashbackWorkload.mysqlChanges)
             #expect(try await server.flashbackSums(of: FlashbackWorkload.mysqlTables) != before)
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["-o", folder.file("undo.sql"), file])
-            let script = try String(contentsOfFile: folder.file("undo.sql"), encoding: .utf8)
+            try await Self.flashback(["-o", folder.path("undo.sql"), file])
+            let script = try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
             let whole = try folder.write(Self.sessionState + script + Self.sessionState, to: "whole.sql")
             let states = try await Command.succeed(
                 try await RealServers.program("mysql"),
@@ -134,8 +135,8 @@ extension IntegrationTests {
             try await server.query("FLUSH BINARY LOGS")
             #expect(try await server.query(Self.mariaDBSums) != before)
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["-o", folder.file("undo.sql"), server.binlog(2)])
-            let script = try String(contentsOfFile: folder.file("undo.sql"), encoding: .utf8)
+            try await Self.flashback(["-o", folder.path("undo.sql"), server.binlog(2)])
+            let script = try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
             let whole = try folder.write(Self.sessionState + script + Self.sessionState, to: "whole.sql")
             let states = try await server.query(contentsOf: whole, options: Self.hostileSession).split(separator: "\n")
             #expect(states.count == 2)
@@ -154,10 +155,10 @@ extension IntegrationTests {
                 try await server.query("FLUSH BINARY LOGS")
                 let folder = try TemporaryFolder("undo")
                 let result = try await Command.run(
-                    Repository.program("flashback"), ["--output", "binlog", "-o", folder.file("undo"), server.binlog(2)])
+                    Repository.program("flashback"), ["--output", "binlog", "-o", folder.path("undo"), server.binlog(2)])
                 #expect(result.status == status)
                 guard result.status == .code(0) else { continue }
-                try await Self.replay(folder.file("undo"), into: server)
+                try await Self.replay(folder.path("undo"), into: server)
                 #expect(try await server.query("SELECT COUNT(*), NEXTVAL(fb.s) > 3 FROM fb.t") == "0\t1\n")
             }
         }
@@ -168,10 +169,10 @@ extension IntegrationTests {
             try await server.execute(#"CREATE DATABASE fb; CREATE TABLE fb.t (id INT PRIMARY KEY, v VARCHAR(9) DEFAULT ('it''s \\'))"#)
             let file = try await server.binlog(of: "INSERT INTO fb.t (id) VALUES (1)")
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["-o", folder.file("undo.sql"), file])
+            try await Self.flashback(["-o", folder.path("undo.sql"), file])
             // The server must open the table again: the expressions are parsed then.
             try await server.execute("FLUSH TABLES")
-            try await server.query(contentsOf: folder.file("undo.sql"))
+            try await server.query(contentsOf: folder.path("undo.sql"))
             #expect(try await server.query("SELECT * FROM fb.t").isEmpty)
         }
 
@@ -197,9 +198,9 @@ extension IntegrationTests {
         static func replay(_ file: String, into server: MariaDBServer) async throws {
             let folder = try TemporaryFolder("replay")
             try await Command.succeed(
-                try await MariaDBServer.program("mariadb-binlog"), ["--verify-binlog-checksum", file], output: folder.file("sql"),
+                try await MariaDBServer.program("mariadb-binlog"), ["--verify-binlog-checksum", file], output: folder.path("sql"),
                 within: .seconds(300))
-            try await server.query(contentsOf: folder.file("sql"))
+            try await server.query(contentsOf: folder.path("sql"))
         }
     }
 }
@@ -222,7 +223,7 @@ extension MariaDBServer {
     }
 
     /// A binlog file, by its number from 1.
-    func binlog(_ number: Int) -> String { folder.file("data/binlog.\(String(number + 1_000_000).dropFirst())") }
+    func binlog(_ number: Int) -> String { folder.path("data/binlog.\(String(number + 1_000_000).dropFirst())") }
 }
 
 extension MySQLServer {

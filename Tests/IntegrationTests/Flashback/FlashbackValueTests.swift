@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -69,8 +70,8 @@ private struct ValueBench {
 
     /// Writes the SQL that undoes a file, and returns what the client makes of it.
     private func undoBySQL(_ file: String, _ options: [String] = [], client: [String] = []) async throws -> CommandResult {
-        try await flashback(["--schema", url, "-o", folder.file("undo.sql"), file] + options)
-        return try await server.output(of: folder.file("undo.sql"), options: client)
+        try await flashback(["--schema", url, "-o", folder.path("undo.sql"), file] + options)
+        return try await server.output(of: folder.path("undo.sql"), options: client)
     }
 
     // MARK: - Values
@@ -177,9 +178,9 @@ private struct ValueBench {
         try await run(tables.map { "DELETE FROM \($0.name)" }.joined(separator: ";"))
         let inspect = try Repository.program("binlog-inspect")
         let redone = try await Command.succeed(
-            inspect, ["--format", "sql", "--schema", url, "-r", folder.file("redo.sql"), file], environment: ["MYSQL_PWD": ""])
+            inspect, ["--format", "sql", "--schema", url, "-r", folder.path("redo.sql"), file], environment: ["MYSQL_PWD": ""])
         #expect(redone.errors.contains("v.days: a generated column, an index or a CHECK depends on the time zone"))
-        try await server.run(path: folder.file("redo.sql"), options: [])
+        try await server.run(path: folder.path("redo.sql"), options: [])
         #expect(try await contents() == after)
 
         let shown = try await Command.succeed(

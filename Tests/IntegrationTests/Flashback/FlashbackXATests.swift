@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 extension IntegrationTests.Flashback {
@@ -28,16 +29,16 @@ extension IntegrationTests.Flashback {
                 """)
         let after = try await server.flashbackSums(of: tables)
         let folder = try TemporaryFolder("undo")
-        try await Self.flashback(["--output", "binlog", "-o", folder.file("undo"), first, second])
-        try await Self.flashback(["--output", "binlog", "-o", folder.file("redo"), folder.file("undo")])
-        try await Self.flashback(["-o", folder.file("undo.sql"), first, second])
-        try await Mysqlbinlog.replay([folder.file("undo")], into: server)
+        try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), first, second])
+        try await Self.flashback(["--output", "binlog", "-o", folder.path("redo"), folder.path("undo")])
+        try await Self.flashback(["-o", folder.path("undo.sql"), first, second])
+        try await Mysqlbinlog.replay([folder.path("undo")], into: server)
         #expect(try await server.flashbackSums(of: tables) == before)
-        try await Mysqlbinlog.replay([folder.file("redo")], into: server)
+        try await Mysqlbinlog.replay([folder.path("redo")], into: server)
         #expect(try await server.flashbackSums(of: tables) == after)
-        try await server.query(contentsOf: folder.file("undo.sql"))
+        try await server.query(contentsOf: folder.path("undo.sql"))
         #expect(try await server.flashbackSums(of: tables) == before)
-        try await Mysqlbinlog.replay([folder.file("redo")], into: server)
+        try await Mysqlbinlog.replay([folder.path("redo")], into: server)
         try await Self.flashback(["--apply", server.flashbackURL, first, second])
         #expect(try await server.flashbackSums(of: tables) == before)
     }

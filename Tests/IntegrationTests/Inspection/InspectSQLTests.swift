@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `binlog-inspect --format sql` of a real server's binlog, piped into an empty server whose session settings are as different as possible.
@@ -23,10 +24,10 @@ struct InspectSQLTests {
         _ binlog: String, _ source: ScriptedServer, _ target: ScriptedServer, _ context: String, options: [String] = []
     ) async throws {
         let folder = try TemporaryFolder("sql")
-        let result = try await inspect(["--format", "sql"] + options + [binlog], output: folder.file("out.sql"))
+        let result = try await inspect(["--format", "sql"] + options + [binlog], output: folder.path("out.sql"))
         #expect(result.status == .code(0), "\(context): \(result.errors)")
         try await target.run(Self.databases.map { "DROP DATABASE IF EXISTS \($0.quotedName);" }.joined())
-        try await target.run(path: folder.file("out.sql"), options: ["--default-character-set=sjis"])
+        try await target.run(path: folder.path("out.sql"), options: ["--default-character-set=sjis"])
         let expected = try await source.checksums(Self.databases)
         #expect(!expected.isEmpty)
         #expect(!expected.values.contains("NULL"))
@@ -73,7 +74,7 @@ struct InspectSQLTests {
         try await expectSame(rows, source, target, "inserts without names")
         try await source.run("UPDATE `sh``op-1`.numbers SET i=1")
         let folder = try TemporaryFolder("sql")
-        let refused = try await inspect(["--format", "sql", try source.newestBinlog()], output: folder.file("out.sql"))
+        let refused = try await inspect(["--format", "sql", try source.newestBinlog()], output: folder.path("out.sql"))
         #expect(refused.status == .code(1))
         #expect(refused.errors.contains("`sh``op-1`.`numbers`") && refused.errors.contains("binlog_row_metadata=FULL"))
         try await expectSame(

@@ -22,11 +22,11 @@ struct InspectServerTests {
             folder = try TemporaryFolder("follow")
             process = try ChildProcess(
                 try Repository.program("binlog-inspect"), ["--follow", "--format", "json"] + arguments, environment: environment,
-                standardOutput: folder.file("output"), standardError: folder.file("errors"))
+                standardOutput: folder.path("output"), standardError: folder.path("errors"))
         }
 
-        var output: String { (try? String(contentsOfFile: folder.file("output"), encoding: .utf8)) ?? "" }
-        var errors: String { (try? String(contentsOfFile: folder.file("errors"), encoding: .utf8)) ?? "" }
+        var output: String { folder.text("output") }
+        var errors: String { folder.text("errors") }
 
         /// Waits until a row of the test is printed.
         func waits(for note: String) async throws {

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A MySQL or MariaDB server that runs scripts. Tests read its binlog, or apply SQL from another server's binlog to it.
 struct ScriptedServer: Sendable {
@@ -27,13 +28,13 @@ struct ScriptedServer: Sendable {
         case .mysql:
             let server = try await MySQLServer.start("mysql", release: release, options: options)
             return ScriptedServer(
-                kind: kind, tested: .mysql(release), port: server.port, data: server.folder.file("data"),
+                kind: kind, tested: .mysql(release), port: server.port, data: server.folder.path("data"),
                 client: try await RealServers.program("mysql", of: release),
                 clientOptions: ["--ssl-mode=DISABLED"] + server.clientOptions, server: server)
         case .mariadb:
             let server = try await MariaDBServer.start("mariadb", options: options)
             return ScriptedServer(
-                kind: kind, tested: .mariadb, port: server.port, data: server.folder.file("data"),
+                kind: kind, tested: .mariadb, port: server.port, data: server.folder.path("data"),
                 client: try await MariaDBServer.program("mariadb"), clientOptions: server.clientOptions, server: server)
         }
     }
@@ -41,8 +42,8 @@ struct ScriptedServer: Sendable {
     /// Runs a script with the stock client, which reads it from standard input.
     func run(_ script: Data, options: [String] = ["--binary-mode"]) async throws {
         let folder = try TemporaryFolder("script")
-        try script.write(to: URL(filePath: folder.file("script.sql")))
-        try await run(path: folder.file("script.sql"), options: options)
+        try script.write(to: URL(filePath: folder.path("script.sql")))
+        try await run(path: folder.path("script.sql"), options: options)
     }
 
     func run(_ script: String) async throws { try await run(Data(script.utf8)) }

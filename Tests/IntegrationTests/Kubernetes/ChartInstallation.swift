@@ -32,14 +32,14 @@ final class ChartInstallation {
         let network = try await NamespaceNetwork(members: 5)
         let account = MySQLServer.Account()
         primary = try await MySQLServer.start(
-            "primary", options: TrafficServers.quickOptions + ["--bind-address=*"], in: network.primary.space)
+            "primary", options: MySQLServer.quickOptions + ["--bind-address=*"], in: network.outside.space)
         try await primary.execute(
             """
             CREATE USER \(account.name) IDENTIFIED BY '\(account.password)';
             GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account.name);
             CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT)
             """)
-        values = ["upstream={mysql://\(account.name)@\(network.primary.address):\(primary.port)}", "options.min-free=1MiB"]
+        values = ["upstream={mysql://\(account.name)@\(network.outside.address):\(primary.port)}", "options.min-free=1MiB"]
         let chart = try await RenderedChart(values)
         kubernetes = try ImitatedKubernetes(network, chart)
         files = try TemporaryFolder("secrets")
@@ -54,7 +54,7 @@ final class ChartInstallation {
         try await kubernetes.apply(chart)
     }
 
-    func file(_ name: String) throws -> String { try String(contentsOfFile: files.file(name), encoding: .utf8) }
+    func file(_ name: String) throws -> String { try String(contentsOfFile: files.path(name), encoding: .utf8) }
 
     /// Makes `tls.crt` and `tls.key` again, with the same authority.
     func makeCertificate() async throws {

@@ -23,7 +23,7 @@ final class ImitatedKubernetes {
         folder = try TemporaryFolder("kubernetes")
         for name in ["root", "etc"] {
             try FileManager.default.createDirectory(
-                atPath: folder.file(name), withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
+                atPath: folder.path(name), withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
         }
         try writeForAll("hosts: files\n", to: "etc/nsswitch.conf")
     }
@@ -48,7 +48,7 @@ final class ImitatedKubernetes {
 
     /// Runs the Job that helm runs before an upgrade, once.
     func runHook(of next: RenderedChart) async throws -> CommandResult {
-        let (program, arguments) = try await command(next["Job"].at("spec.template.spec"), name: "job", on: network.primary)
+        let (program, arguments) = try await command(next["Job"].at("spec.template.spec"), name: "job", on: network.outside)
         return try await Command.run(program, arguments)
     }
 
@@ -61,8 +61,8 @@ final class ImitatedKubernetes {
         try publishNames(of: Array(pods.keys) + numbers)
         for number in numbers {
             let (program, arguments) = try await command(pod, name: name(number), on: network.members[number])
-            try? FileManager.default.removeItem(atPath: folder.file("log-\(number)"))
-            pods[number] = try ChildProcess(program, arguments, standardError: folder.file("log-\(number)"))
+            try? FileManager.default.removeItem(atPath: folder.path("log-\(number)"))
+            pods[number] = try ChildProcess(program, arguments, standardError: folder.path("log-\(number)"))
         }
     }
 
@@ -82,7 +82,7 @@ final class ImitatedKubernetes {
     }
 
     func deleteVolumes(_ numbers: [Int]) throws {
-        for number in numbers { try FileManager.default.removeItem(atPath: folder.file("data-\(name(number))")) }
+        for number in numbers { try FileManager.default.removeItem(atPath: folder.path("data-\(name(number))")) }
     }
 
     /// Runs a command as `kubectl exec` does.
@@ -92,7 +92,7 @@ final class ImitatedKubernetes {
     }
 
     /// What a pod has logged since its start.
-    func log(_ number: Int) -> String { (try? String(contentsOfFile: folder.file("log-\(number)"), encoding: .utf8)) ?? "" }
+    func log(_ number: Int) -> String { folder.text("log-\(number)") }
 
     func name(_ number: Int) -> String { "\(self.set.text("metadata.name"))-\(number)" }
 
@@ -113,7 +113,7 @@ final class ImitatedKubernetes {
         let portNumber = pod.list("containers")[0].list("ports").first { $0.text("name") == port }?.text("containerPort") ?? ""
         let (program, arguments) = NetworkNamespace.command(
             "/usr/bin/openssl", ["s_client", "-connect", "\(network.members[number].address):\(portNumber)"] + options,
-            in: network.primary.space)
+            in: network.outside.space)
         return try await Command.run(program, arguments, input: folder.write(text, to: "request")).text
     }
 
@@ -125,7 +125,7 @@ final class ImitatedKubernetes {
         let hasNames = service.text("spec.clusterIP") == "None" && service.at("spec.publishNotReadyAddresses").bool == true
         let domain = "\(service.text("metadata.name")).\(RenderedChart.namespace).svc.cluster.local"
         let lines = numbers.map { "\(network.members[$0].address) \(name($0)).\(domain)\n" }
-        let api = "\(network.primary.address) kubernetes.default.svc.cluster.local\n"
+        let api = "\(network.outside.address) kubernetes.default.svc.cluster.local\n"
         try writeForAll(api + (hasNames ? lines.joined() : ""), to: "etc/hosts")
     }
 
@@ -134,7 +134,7 @@ final class ImitatedKubernetes {
 
     private func writeForAll(_ text: String, to name: String) throws {
         let new = try folder.write(text, to: name + ".new")
-        guard chmod(new, 0o644) == 0, rename(new, folder.file(name)) == 0 else {
+        guard chmod(new, 0o644) == 0, rename(new, folder.path(name)) == 0 else {
             throw CommandFailed(description: "\(name) is not written")
         }
     }
@@ -142,7 +142,7 @@ final class ImitatedKubernetes {
     /// Writes the files of a Secret or a ConfigMap. Each is a link through the link `..data`, which is replaced in one step.
     private func project(_ files: [String: String], to volume: String, mode: Int) async throws {
         let version = "..\(UInt32.random(in: .min ... .max))"
-        try FileManager.default.createDirectory(atPath: folder.file("\(volume)/\(version)"), withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(atPath: folder.path("\(volume)/\(version)"), withIntermediateDirectories: true)
         for (name, text) in files { _ = try folder.write(text, to: "\(volume)/\(version)/\(name)") }
         let script = """
             cd "$0"
@@ -152,7 +152,7 @@ final class ImitatedKubernetes {
             for name in $(ls \(version)); do [ -L "$name" ] || ln -s "..data/$name" .; done
             [ -z "$old" ] || rm -r "./$old"
             """
-        try await Command.succeed("/bin/sh", ["-ec", script, folder.file(volume)])
+        try await Command.succeed("/bin/sh", ["-ec", script, folder.path(volume)])
     }
 
     /// The folder of a pod's volume.
@@ -160,11 +160,11 @@ final class ImitatedKubernetes {
     /// - Parameter isStart: whether the volume is mounted now. The pod's group then gets access to everything in it.
     private func source(of volume: String, in pod: Yams.Node, name: String, isStart: Bool) async throws -> String {
         let found = pod.list("volumes").first { $0.text("name") == volume } ?? ""
-        if !found.text("secret.secretName").isEmpty { return folder.file("secret-" + found.text("secret.secretName")) }
-        if !found.text("configMap.name").isEmpty { return folder.file("map-" + found.text("configMap.name")) }
+        if !found.text("secret.secretName").isEmpty { return folder.path("secret-" + found.text("secret.secretName")) }
+        if !found.text("configMap.name").isEmpty { return folder.path("map-" + found.text("configMap.name")) }
         guard found["emptyDir"] != nil || self.set.list("spec.volumeClaimTemplates").contains(where: { $0.text("metadata.name") == volume })
         else { throw CommandFailed(description: "there is no volume \(volume)") }
-        let path = folder.file("\(volume)-\(name)")
+        let path = folder.path("\(volume)-\(name)")
         let script = #"mkdir -p "$0/lost+found"; chgrp -R "$1" "$0"; chmod -R g+rwX "$0"; find "$0" -type d -exec chmod g+s {} +"#
         if isStart { try await Command.succeed("/bin/sh", ["-ec", script, path, group]) }
         return path
@@ -193,7 +193,7 @@ final class ImitatedKubernetes {
         let node = try Repository.program("kingbus-node")
         let script = """
             umask 022
-            root='\(folder.file("root"))'
+            root='\(folder.path("root"))'
             mount -t tmpfs -o mode=755 tmpfs "$root"
             bind() { mkdir -p "$root$2"; mount --rbind "$1" "$root$2"; [ "$3" = rw ] || mount -o remount,bind,ro "$root$2"; }
             for path in /usr /bin /lib /lib64; do
@@ -202,7 +202,7 @@ final class ImitatedKubernetes {
             for path in /dev /proc; do bind $path $path rw; done
             for path in $(ldd '\(node)' | grep -o '/[^ ]*/' | sort -u); do [ -e "$root$path" ] || bind "$path" "$path" ro; done
             bind "$(dirname '\(node)')" /programs ro
-            bind '\(folder.file("etc"))' /etc rw
+            bind '\(folder.path("etc"))' /etc rw
             \(mounts.joined(separator: "\n"))
             \(container.at("securityContext.readOnlyRootFilesystem").bool == true ? #"mount -o remount,bind,ro "$root""# : "")
             exec chroot "$root" setpriv --reuid \(pod.text("securityContext.runAsUser")) --regid \(pod.text("securityContext.runAsGroup")) \

@@ -7,12 +7,6 @@ extension IntegrationTests {
     @Suite("Host names and IPv6", .serialized) struct Addresses {
         private let account = MySQLServer.Account()
 
-        private func privateFile(_ text: String, in folder: TemporaryFolder) throws -> String {
-            let file = try folder.write(text, to: "private")
-            try #require(chmod(file, 0o600) == 0)
-            return file
-        }
-
         @Test("a name whose lookup hangs delays no commit, and a node returns although all lookups are slow")
         func slowLookups() async throws {
             // Nothing listens on the first address of n1 and of the primary.
@@ -35,7 +29,7 @@ extension IntegrationTests {
             let ports = NodeCluster.names.map { (name: $0, peer: FreePort.next()) }
             let (adminPort, unusedPort) = (FreePort.next(), FreePort.next())
             let common = [
-                "--insecure", "--secret-file", try privateFile(String(repeating: "5a", count: 32), in: folder),
+                "--insecure", "--secret-file", try folder.writePrivate(String(repeating: "5a", count: 32), to: "private"),
                 "--initial-cluster", ports.map { "\($0.name)=\($0.name).test:\($0.peer)" }.joined(separator: ","),
                 "--upstream", "mysql://\(account.name)@db.test:\(primary.port)",
                 "--upstream-password-file", try folder.write(account.password, to: "password"),
@@ -46,7 +40,7 @@ extension IntegrationTests {
                     name, upstreamPort: nil, as: account, peerPort: port, flags: common + ["--peer-listen"] + own,
                     environment: names.environment)
             }
-            for node in nodes { _ = try node.launch() }
+            for node in nodes { try node.launch() }
 
             /// Lets a node lead, and returns how long the next commit takes.
             func commit(under leader: String) async throws -> Duration {
@@ -113,7 +107,7 @@ extension IntegrationTests {
             try await servers[1].replicate(
                 fromPort: servers[0].port, settings: ["SOURCE_SSL = 1", "SOURCE_TLS_VERSION = 'TLSv1.3'"], starts: false)
             let folder = try TemporaryFolder("addresses")
-            let password = try privateFile(account.password, in: folder)
+            let password = try folder.writePrivate(account.password, to: "private")
             let (adminPort, mysqlPort) = (FreePort.next(), FreePort.next())
             func url(_ server: MySQLServer) -> String { "mysql://admin@\(address(server.port))" }
             let node = try NodeProcess(
@@ -122,7 +116,7 @@ extension IntegrationTests {
                     "--mysql-require-tls", "--admin-listen", address(adminPort), "--mysql-listen", address(mysqlPort),
                     "--peer-listen", address(FreePort.next()), "--upstream", url(servers[0]), "--upstream-password-file", password,
                 ])
-            _ = try node.launch()
+            try node.launch()
 
             /// Tries until it succeeds, because a busy server may miss the node's short deadlines.
             @discardableResult

@@ -18,24 +18,24 @@ struct LeaderChanges: CustomStringConvertible {
     /// - Parameter fault: takes the node with this index away from the others. The time counts from the moment when this begins.
     /// - Returns: the lost leader's index, and the watches on the other nodes, which continue.
     mutating func measure(
-        in cluster: NamespaceCluster, _ rows: NetworkRows, _ fault: (Int) async throws -> Void
+        in site: Site, _ rows: WritingClients, _ fault: (Int) async throws -> Void
     ) async throws -> (lost: Int, watches: [StatusWatch]) {
-        let lost = try cluster.leader()
-        let watches = cluster.nodes.indices.filter { $0 != lost }.map { StatusWatch(cluster.nodes[$0]) }
+        let lost = try await site.leaderIndex()
+        let watches = site.cluster.nodes.indices.filter { $0 != lost }.map { StatusWatch(site.cluster.nodes[$0]) }
         try await eventually("the others to be watched") { watches.allSatisfy { !$0.sightings.isEmpty } }
-        let began = WallTime.now
+        let began = ContinuousClock.now
         try await fault(lost)
-        let transaction = try await rows.first(since: .now)
+        let transaction = try await rows.firstCommit(after: .now).transaction
         do {
             try await eventually("another node to commit transaction \(transaction)") {
                 watches.contains { $0.time(of: transaction) != nil }
             }
         } catch {
-            throw CommandFailed(description: "\(error)\n\(cluster.ends)")
+            throw CommandFailed(description: "\(error)\n\(site.cluster.logs)")
         }
         guard let seen = watches.compactMap({ $0.time(of: transaction) }).min() else { preconditionFailure("it was seen") }
         waits.append(seen - began)
-        if waits.last == worst { worstEnds = cluster.ends }
+        if waits.last == worst { worstEnds = site.cluster.logs }
         return (lost, watches)
     }
 }

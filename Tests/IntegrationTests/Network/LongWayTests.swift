@@ -4,10 +4,7 @@ import Testing
 
 extension IntegrationTests {
     /// Three nodes with 80 ms of round trip between them.
-    @Suite(
-        "Long way between nodes", .serialized,
-        .enabled("needs root, network namespaces and iptables") { await NamespaceNetwork.isPermitted() })
-    struct LongWay {
+    @Suite("Long way between nodes", .serialized, .needsNamespaces) struct LongWay {
         private static let roundTrip = Duration.milliseconds(80)
         /// The least share of the possible speed that the test accepts. The long run requires the aim of the product, the normal run what a busy
         /// machine reaches.
@@ -22,17 +19,17 @@ extension IntegrationTests {
 
         @Test("80 ms away from each other, nodes commit what the window allows, and the leader stays")
         func longWay() async throws {
-            let cluster = try await NamespaceCluster.start(isRelayed: true)
-            let watches = cluster.nodes.map { StatusWatch($0) }
-            let leader = try cluster.leader()
+            let site = try await Site.onMachines(isRelayed: true)
+            let watches = site.cluster.nodes.map { StatusWatch($0) }
+            let leader = try await site.leaderIndex()
             // The measurements alternate, so that other load on this machine affects both.
             var near: [Double] = []
             var far: [Double] = []
             for _ in 0..<Self.rounds {
-                for relay in cluster.relays { relay.setDelay(.zero) }
-                near.append(try await megabytesPerSecond(in: cluster))
-                for relay in cluster.relays { relay.setDelay(Self.roundTrip / 2) }
-                far.append(try await megabytesPerSecond(in: cluster))
+                for link in site.links { link.setDelay(.zero) }
+                near.append(try await megabytesPerSecond(in: site))
+                for link in site.links { link.setDelay(Self.roundTrip / 2) }
+                far.append(try await megabytesPerSecond(in: site))
             }
             let window = Double(Self.windowBytes) / (Self.roundTrip / .seconds(1)) / 1e6
             let (median, nearMedian) = (far.sorted()[Self.rounds / 2], near.sorted()[Self.rounds / 2])
@@ -45,37 +42,38 @@ extension IntegrationTests {
             #expect(ratio >= Self.leastRatio, "\(far), without delay \(near)")
 
             let clock = ContinuousClock()
-            try await NetworkRows.during(on: cluster.primary, bytes: 16 << 10) { rows in
-                let transaction = try await rows.first(since: .now)
+            try await site.writeRows(bytes: 16 << 10) { rows in
+                let commit = try await rows.firstCommit(after: .now)
+                let transaction = try commit.transaction
                 try await eventually("transaction \(transaction)") { watches[leader].time(of: transaction) != nil }
                 let seen = try #require(watches[leader].time(of: transaction))
-                let wait = try await seen - rows.time(of: transaction)
+                let wait = seen - commit.sent
                 print("80 ms: a row was committed after \(wait.milliseconds) ms")
                 #expect(wait >= Self.roundTrip, "the relays are passed by")
                 try await clock.sleep(for: Self.time)
             }
-            try await cluster.settle()
+            try await site.settleNodes()
             try await clock.sleep(for: Self.time)
             let terms = Set(watches.flatMap(\.sightings).map(\.term))
             print("80 ms: terms \(terms) in \(Self.time) under load and \(Self.time) without")
             // On a busy machine a leader may be silent for longer than an election timeout, but not again and again.
             #expect(terms.count <= (isLongRun ? 1 : 3), "there were elections")
-            #expect(try cluster.leader() == leader || terms.count > 1)
-            try await cluster.settle()
+            #expect(try await site.leaderIndex() == leader || terms.count > 1)
+            try await site.settleNodes()
         }
 
         /// The speed, in MB/s, at which the cluster commits large rows that the primary already has.
-        private func megabytesPerSecond(in cluster: NamespaceCluster) async throws -> Double {
-            let leader = cluster.nodes[try cluster.leader()]
-            let before = try await NetworkRows.committed(on: cluster.primary)
-            #expect(try leader.client().post("/v1/upstream/stop").status == 200)
-            try await cluster.primary.execute("CALL network.write_bulk(\(Self.bulkRows), \(Self.rowBytes))")
-            #expect(try leader.client().post("/v1/upstream/start").status == 200)
+        private func megabytesPerSecond(in site: Site) async throws -> Double {
+            let leader = try await site.cluster.nodes[site.leaderIndex()]
+            let before = try await site.committedRows()
+            #expect(try await leader.request("POST", "/v1/upstream/stop", "{}").status == 200)
+            try await site.primary.execute("CALL network.write_bulk(\(Self.bulkRows), \(Self.rowBytes))")
+            #expect(try await leader.request("POST", "/v1/upstream/start", "{}").status == 200)
             let watch = StatusWatch(leader)
             let wanted = before + Self.bulkRows
             try await eventually("\(Self.bulkRows) rows to be committed") { watch.time(of: wanted) != nil }
             watch.stop()
-            try await cluster.settle()
+            try await site.settleNodes()
             let first = try #require(watch.sightings.first { $0.transactions > before })
             let last = try #require(watch.sightings.last)
             return Double(last.transactions - first.transactions) * Double(Self.rowBytes) / ((last.time - first.time) / .seconds(1)) / 1e6

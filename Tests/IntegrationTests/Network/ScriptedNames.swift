@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Simulates a name service: a process with this environment gets the answers that the test sets, and asks no name server.
 final class ScriptedNames: Sendable {
@@ -61,20 +62,20 @@ final class ScriptedNames: Sendable {
     init(_ entries: [String: Entry]) async throws {
         folder = try TemporaryFolder("names")
         try set(entries)
-        let files = ["-DNAMES=\"\(folder.file("names"))\"", "-DHANGING=\"\(try folder.write("", to: "hanging"))\""]
+        let files = ["-DNAMES=\"\(folder.path("names"))\"", "-DHANGING=\"\(try folder.write("", to: "hanging"))\""]
         let source = try folder.write(Self.source, to: "names.c")
-        try await Command.succeed("/usr/bin/env", ["clang", "-shared", "-fPIC", "-o", folder.file("names.so"), source, "-ldl"] + files)
+        try await Command.succeed("/usr/bin/env", ["clang", "-shared", "-fPIC", "-o", folder.path("names.so"), source, "-ldl"] + files)
     }
 
-    var environment: [String: String?] { ["LD_PRELOAD": folder.file("names.so")] }
+    var environment: [String: String?] { ["LD_PRELOAD": folder.path("names.so")] }
 
     func set(_ entries: [String: Entry]) throws {
         let lines = entries.map { "\($0) \($1.addresses.joined(separator: ",")) \($1.milliseconds ?? -1)\n" }
-        try lines.joined().write(toFile: folder.file("names"), atomically: true, encoding: .utf8)
+        try lines.joined().write(toFile: folder.path("names"), atomically: true, encoding: .utf8)
     }
 
     /// How many lookups of a name by a process have met an entry without an answer.
     func hangingLookups(of name: String, by pid: Int32?) throws -> Int {
-        try String(contentsOfFile: folder.file("hanging"), encoding: .utf8).split(separator: "\n").count { $0 == "\(pid ?? 0) \(name)" }
+        try String(contentsOfFile: folder.path("hanging"), encoding: .utf8).split(separator: "\n").count { $0 == "\(pid ?? 0) \(name)" }
     }
 }

@@ -10,7 +10,7 @@ extension IntegrationTests {
 
         /// Starts clients that stay until the process is ended.
         private func hold(_ arguments: [String], in folder: TemporaryFolder) async throws -> ChildProcess {
-            let output = folder.file("crowd-\(UUID())")
+            let output = folder.path("crowd-\(UUID())")
             let crowd = try ChildProcess(Self.python, [Self.script] + arguments, standardOutput: output, standardError: output + ".errors")
             try await eventually("the clients to be connected", within: .seconds(600)) {
                 try !crowd.isRunning || String(contentsOfFile: output, encoding: .utf8) == "ready\n"
@@ -41,7 +41,7 @@ extension IntegrationTests {
         }
 
         private func primary() async throws -> MySQLServer {
-            let primary = try await MySQLServer.start("primary", options: TrafficServers.quickOptions)
+            let primary = try await MySQLServer.start("primary", options: MySQLServer.quickOptions)
             try await primary.create()
             try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (v BLOB)")
             return primary

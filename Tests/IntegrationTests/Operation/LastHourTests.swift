@@ -27,8 +27,8 @@ private struct Remembered: Decodable {
 extension IntegrationTests.AlertRules {
     @Test("a node remembers the load, and the name of a replica that has gone")
     func lastHour() async throws {
-        let servers = try AlertServers.current
-        try await servers.settle()
+        let servers = try Site.current
+        try await servers.settleAlerts()
         let leader = try await servers.cluster.waitForLeader()
         let start = try #require(try await Remembered("/v1/samples", of: leader).now)
         try await eventually("a sample with a commit and a replica") {
@@ -45,9 +45,9 @@ extension IntegrationTests.AlertRules {
             }
         }
         try await waitFor(connected: ["reports"], gone: [])
-        try await servers.replica.execute("STOP REPLICA")
+        try await servers["replica"].execute("STOP REPLICA")
         try await waitFor(connected: [], gone: ["reports"])
-        try await servers.replica.execute("START REPLICA")
+        try await servers["replica"].execute("START REPLICA")
         try await waitFor(connected: ["reports"], gone: [])
     }
 }

@@ -61,19 +61,13 @@ extension IntegrationTests {
             #expect(try await process.exit(within: .seconds(60)) == .code(0))
         }
 
-        @Test(
-            "a node that the network no longer reaches is unreachable within two seconds",
-            .enabled("needs root, network namespaces and iptables") { await NamespaceNetwork.isPermitted() })
+        @Test("a node that the network no longer reaches is unreachable within two seconds", .needsNamespaces)
         func cutOff() async throws {
             let network = try await NamespaceNetwork(members: 1)
-            let machine = network.members[0]
-            let folder = try TemporaryFolder("cut-off")
-            let (executable, arguments) = NetworkNamespace.command(
-                try Repository.program("kingbus-node"),
-                ["--data-dir", folder.file("data"), "--admin-listen", "\(machine.address):8707", "--insecure"], in: machine.space)
-            let node = try ChildProcess(executable, arguments, standardError: folder.file("errors"))
+            let node = try NodeProcess("n1", on: network.members[0], opensAdminPort: true, upstreamPort: nil, as: .init(), flags: [])
+            try node.launch()
             let terminal = try Terminal()
-            let process = try top("http://\(machine.address):8707", on: terminal, in: network.primary.space)
+            let process = try top(node.adminURL, on: terminal, in: network.outside.space)
             try await eventually("the node to be shown") { terminal.output().contains(" reachable") }
             try await network.apply([.isolation], to: 0)
             try await terminal.expect(/unreachable/, since: .now)
@@ -126,8 +120,8 @@ private struct LiveStatus: Decodable {
 extension IntegrationTests.AlertRules {
     @Test("top and the answers for the live page show a killed node and a disk that stands still within two seconds, and the alerts follow")
     func nodesOnPage() async throws {
-        let servers = try AlertServers.current
-        try await servers.settle()
+        let servers = try Site.current
+        try await servers.settleAlerts()
         let leader = try await servers.cluster.waitForLeader()
         let others = servers.cluster.others(than: leader.name)
 
@@ -136,7 +130,7 @@ extension IntegrationTests.AlertRules {
         try await eventually("the node to be silent") { try await LiveStatus.of(leader).member(others[0].name).isSilent }
         #expect(ContinuousClock.now - start < .seconds(2).ifQuiet)
         try await others[0].start()
-        try await servers.settle()
+        try await servers.settleAlerts()
 
         let terminal = try Terminal()
         let process = try top(leader.adminURL, on: terminal)
@@ -155,20 +149,20 @@ extension IntegrationTests.AlertRules {
 
     @Test("a replica that falls behind is shown within two seconds, by top and in the answers for the live page")
     func replicaOnScreen() async throws {
-        let servers = try AlertServers.current
-        try await servers.settle()
+        let servers = try Site.current
+        try await servers.settleAlerts()
         let leader = try await servers.cluster.waitForLeader()
         let terminal = try Terminal()
         let process = try top(leader.adminURL, on: terminal)
         try await eventually("the replica to be shown") { terminal.output().contains(" waiting ") }
 
-        servers.signalReplica(SIGSTOP)
+        servers["replica"].signal(SIGSTOP)
         try await servers.write(rows: 24, secondsAgo: 60)
         let start = ContinuousClock.now
         try await eventually("the replica to be behind") { try await LiveStatus.of(leader).replicas.contains(where: \.isBehind) }
         #expect(ContinuousClock.now - start < .seconds(2).ifQuiet)
         try await terminal.expect(/streaming +[1-9][0-9]* transactions/, since: start)
-        servers.signalReplica(SIGCONT)
+        servers["replica"].signal(SIGCONT)
         terminal.type("q")
         #expect(try await process.exit(within: .seconds(60)) == .code(0))
     }
@@ -177,23 +171,22 @@ extension IntegrationTests.AlertRules {
 extension IntegrationTests.NetworkFaults {
     @Test("top and the answers for the live page show a node that is cut off from the others within two seconds", .enabled(if: isLongRun))
     func partitionOnPage() async throws {
-        let cluster = try await NamespaceCluster.current()
-        let leader = try cluster.leader()
-        let other = (leader + 1) % cluster.nodes.count
-        let client = cluster.nodes[leader].client()
+        let site = try await Site.repaired()
+        let leader = try await site.leaderIndex()
+        let other = (leader + 1) % site.cluster.nodes.count
         let terminal = try Terminal()
-        let process = try top("http://127.0.0.1:8707", on: terminal, in: cluster.nodes[leader].machine.space)
+        let process = try top(site.cluster.nodes[leader].adminURL, on: terminal, in: site.cluster.nodes[leader].machine?.space)
         try await eventually("the nodes to be shown") { terminal.output().contains(" reachable") }
-        try await cluster.network.apply([.partition], to: other)
+        try await site.network.apply([.partition], to: other)
         let start = ContinuousClock.now
         try await eventually("the node to be silent") {
-            try LiveStatus(client.get("/v1/status").body).member(cluster.nodes[other].name).isSilent
+            try await LiveStatus(site.cluster.nodes[leader].get("/v1/status").body).member(site.cluster.nodes[other].name).isSilent
         }
         #expect(ContinuousClock.now - start < .seconds(2).ifQuiet)
         try await terminal.expect(/no report for/, since: start)
         terminal.type("q")
         #expect(try await process.exit(within: .seconds(60)) == .code(0))
-        try await cluster.network.apply([], to: other)
-        try await cluster.settle()
+        try await site.network.apply([], to: other)
+        try await site.settleNodes()
     }
 }

@@ -45,13 +45,12 @@ extension IntegrationTests {
 
         @Test("a time and a GTID lead to the primary's own transaction, with and without the files of the index, and in the archive")
         func timeAndGTID() async throws {
-            let primary = try await MySQLServer.start("primary", options: ["--innodb-flush-log-at-trx-commit=0"])
-            try await primary.create()
+            let archived = try await Site.forArchive(schema: nil)
+            let (primary, cluster) = (archived.primary, archived.cluster)
             let early = "SET SESSION original_commit_timestamp = 1767500000000000"
             let setup = try await primary.executedGTIDSet()
             try await primary.execute(
                 "\(early); CREATE DATABASE shop; \(early); CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT, note LONGTEXT)")
-            let cluster = try NodeCluster(count: 1, upstreamPort: primary.port, flags: ["--segment-size", "1MiB"])
             try await cluster.startAll()
             let drop = try await Self.write(at: primary)
             let executed = try await primary.executedGTIDSet()
@@ -83,7 +82,6 @@ extension IntegrationTests {
             #expect(try await inspect() == printed)
             #expect(try await Self.locate(cluster, "--gtid", found.gtid) == cut)
 
-            let archived = ArchivedCluster(primary: primary, cluster: cluster, place: try ArchivePlace())
             try await archived.setArchive()
             try await archived.purgeLocalLog()
             try await eventually("the indexes of purged segments to be gone") { count("index") == 0 }

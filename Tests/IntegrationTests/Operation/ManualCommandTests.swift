@@ -158,12 +158,12 @@ private final class ManualScene: Sendable {
         node = try await NodeProcess.start(upstreamPort: server.port, as: account)
 
         let files = FileManager.default
-        try files.copyItem(atPath: server.folder.file("data/binlog.000012"), toPath: folder.file("binlog.000012"))
-        try await Command.succeed("/usr/bin/env", ["tar", "-C", folder.path, "-cf", folder.file("backup.tar"), "binlog.000012"])
-        try files.createSymbolicLink(atPath: folder.file("kingbus-data"), withDestinationPath: node.dataDirectory)
-        try files.createDirectory(atPath: folder.file("bin"), withIntermediateDirectories: false)
+        try files.copyItem(atPath: server.folder.path("data/binlog.000012"), toPath: folder.path("binlog.000012"))
+        try await Command.succeed("/usr/bin/env", ["tar", "-C", folder.path, "-cf", folder.path("backup.tar"), "binlog.000012"])
+        try files.createSymbolicLink(atPath: folder.path("kingbus-data"), withDestinationPath: node.dataDirectory)
+        try files.createDirectory(atPath: folder.path("bin"), withIntermediateDirectories: false)
         for name in ["binlog-inspect", "flashback"] {
-            try files.createSymbolicLink(atPath: folder.file("bin/\(name)"), withDestinationPath: try Repository.program(name))
+            try files.createSymbolicLink(atPath: folder.path("bin/\(name)"), withDestinationPath: try Repository.program(name))
         }
         for (name, options) in [("mysql", server.clientOptions + ["--init-command='\(Self.unlogged)'"]), ("mysqlbinlog", [])] {
             let words = [try await RealServers.program(name)] + options
@@ -216,7 +216,7 @@ private final class ManualScene: Sendable {
         return ["-C", folder.path, "bash", "-o", "pipefail", "-c", line]
     }
 
-    private var environment: [String: String?] { ["PATH": "\(folder.file("bin")):/usr/bin:/bin", "MYSQL_PWD": ""] }
+    private var environment: [String: String?] { ["PATH": "\(folder.path("bin")):/usr/bin:/bin", "MYSQL_PWD": ""] }
 
     func run(_ line: String) async throws -> CommandResult {
         try await Command.run("/usr/bin/env", arguments(line), environment: environment)
@@ -225,8 +225,8 @@ private final class ManualScene: Sendable {
     /// Runs a command that waits for new transactions, until it has printed one.
     func follow(_ line: String) async throws -> CommandResult {
         let process = try ChildProcess(
-            "/usr/bin/env", arguments(line), environment: environment, standardOutput: folder.file("output"),
-            standardError: folder.file("errors"))
+            "/usr/bin/env", arguments(line), environment: environment, standardOutput: folder.path("output"),
+            standardError: folder.path("errors"))
         try await eventually("the old transactions") { try read("output").contains("'ann'") }
         try await server.execute("INSERT INTO shop.sessions VALUES (2, \(Self.lateUser))")
         try await eventually("the new transaction") { try read("output").contains(Self.lateUser) }
@@ -237,19 +237,19 @@ private final class ManualScene: Sendable {
 
     /// A file that a command has written.
     func read(_ name: String) throws -> String {
-        String(decoding: try Data(contentsOf: URL(filePath: folder.file(name))), as: UTF8.self)
+        String(decoding: try Data(contentsOf: URL(filePath: folder.path(name))), as: UTF8.self)
     }
 
     // MARK: - The archive
 
-    private var archiveURL: String { "file://\(folder.file("archive"))" }
+    private var archiveURL: String { "file://\(folder.path("archive"))" }
 
     /// Lets the node copy its log to an encrypted archive in a folder.
     func archiveLog() async throws {
-        try FileManager.default.createDirectory(atPath: folder.file("archive"), withIntermediateDirectories: false)
-        try await Command.succeed("/usr/bin/env", ["age-keygen", "-o", folder.file("archive.key")])
+        try FileManager.default.createDirectory(atPath: folder.path("archive"), withIntermediateDirectories: false)
+        try await Command.succeed("/usr/bin/env", ["age-keygen", "-o", folder.path("archive.key")])
         let commands = [
-            ["archive", "set", archiveURL, "--key-file", folder.file("archive.key"), "--interval", "1s"],
+            ["archive", "set", archiveURL, "--key-file", folder.path("archive.key"), "--interval", "1s"],
             ["wait", "--for", "archive", "--timeout", "120s", "--gtid", try await server.value("SELECT @@gtid_executed")],
         ]
         for command in commands { try await Command.succeed(try Repository.program("kingbus-ctl"), command + ["--admin", node.adminURL]) }

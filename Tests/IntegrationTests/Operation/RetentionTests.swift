@@ -10,24 +10,15 @@ extension IntegrationTests {
         private static let keptBytes: UInt64 = 4 << 20
         private static let flags = ["--segment-size", "1MiB", "--retain-bytes", "4MiB"]
 
-        private let primary: MySQLServer
-        private let cluster: NodeCluster
+        private let site: Site
+        private var primary: MySQLServer { site.primary }
+        private var cluster: NodeCluster { site.cluster }
 
-        init() async throws {
-            primary = try await MySQLServer.start("primary", options: TrafficServers.quickOptions)
-            try await primary.create()
-            try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT, note LONGTEXT)")
-            cluster = try await NodeCluster.start(upstreamPort: primary.port, flags: Self.flags)
-        }
+        init() async throws { site = try await Site([("primary", MySQLServer.quickOptions)], flags: Self.flags).start(after: Site.shop) }
 
         private func write(megabytes: Int) async throws {
             try await primary.execute(
                 String(repeating: "INSERT INTO shop.t (note) VALUES (REPEAT('n', 500000));\n", count: megabytes * 2))
-        }
-
-        private func waitUntilAllIsHeld() async throws {
-            let executed = try await primary.executedGTIDSet()
-            for node in cluster.running { try await node.waitToReport(executed) { $0.executedGTIDSet == executed } }
         }
 
         /// Waits until the log has at most ``keptBytes`` and is the same on all nodes.
@@ -48,12 +39,12 @@ extension IntegrationTests {
 
         @Test("while rows are written the log stays small on all nodes alike, and who needs what is purged is told error 1236")
         func bySize() async throws {
-            let replica = try await MySQLServer.start("replica", options: TrafficServers.quickOptions)
+            let replica = try await MySQLServer.start("replica", options: MySQLServer.quickOptions)
             try await replica.replicate(fromPort: cluster.nodes[1].mysqlPort)
             var first = try await waitForPurge()
             for _ in 1...(isLongRun ? 4 : 2) {
                 try await write(megabytes: 7)
-                try await waitUntilAllIsHeld()
+                try await site.waitUntilCommitted()
                 let next = try await waitForPurge()
                 #expect(next > first)
                 first = next
@@ -61,7 +52,7 @@ extension IntegrationTests {
             try await replica.waitToApply(try await primary.executedGTIDSet())
             #expect(try await replica.tableChecksums("shop") == primary.tableChecksums("shop"))
 
-            let late = try await MySQLServer.start("late", options: TrafficServers.quickOptions)
+            let late = try await MySQLServer.start("late", options: MySQLServer.quickOptions)
             for node in cluster.nodes {
                 try await late.expectPurged(atPort: node.mysqlPort)
                 #expect(try await node.report().purgedGTIDSet == cluster.nodes[0].report().purgedGTIDSet)
@@ -77,7 +68,7 @@ extension IntegrationTests {
         @Test("what is old goes, and so does what is named by a GTID set, but not without a yes")
         func byAgeAndSet() async throws {
             try await write(megabytes: 3)
-            try await waitUntilAllIsHeld()
+            try await site.waitUntilCommitted()
             let executed = try await primary.executedGTIDSet()
             let arguments = ["purge", "--to", executed, "--admin", cluster.nodes[0].adminURL]
             let refused = try await Command.run(try Repository.program("kingbus-ctl"), arguments)
@@ -103,16 +94,16 @@ extension IntegrationTests {
             let leader = try await cluster.waitForLeader()
             let node = try #require(cluster.others(than: leader.name).first)
             let file = try await primary.binlogEnd().file
-            try await waitUntilAllIsHeld()
+            try await site.waitUntilCommitted()
             let reader = try await Mysqlbinlog.follow(
-                port: node.mysqlPort, startingAt: file, to: copies.path, errors: copies.file("errors"))
+                port: node.mysqlPort, startingAt: file, to: copies.path, errors: copies.path("errors"))
             try await eventually("the reader to have begun") { try copies.size(of: file) > 0 }
             let first = try await waitForPurge()
             reader.signal(SIGSTOP)
 
             // More than fits into the buffers on the way.
             try await write(megabytes: 64)
-            try await waitUntilAllIsHeld()
+            try await site.waitUntilCommitted()
             let plan = try await cluster.control("purge", "--keep-bytes", "4MiB", "--dry-run")
             #expect(plan.contains("held back by a replica connected to \(node.name): "), "\(plan)")
             for node in cluster.nodes { #expect(try await node.segments().bytes > 2 * Self.keptBytes) }
@@ -136,7 +127,7 @@ extension IntegrationTests {
                 SET binlog_transaction_compression = OFF;
                 DELETE FROM shop.t WHERE id = 1;
                 """)
-            let replica = try await MySQLServer.start("replica", options: TrafficServers.quickOptions)
+            let replica = try await MySQLServer.start("replica", options: MySQLServer.quickOptions)
             try await replica.replicate(fromPort: cluster.nodes[2].mysqlPort)
             let executed = try await primary.executedGTIDSet()
             try await replica.waitToApply(executed)
@@ -150,14 +141,14 @@ extension IntegrationTests {
             try await Mysqlbinlog.copy(fromPort: cluster.nodes[2].mysqlPort, startingAt: file, to: copies.path)
             let compressed: UInt8 = 40
             #expect(try TrafficEvent.all(in: try #require(try primary.binlogFiles.last)).count { $0.type == compressed } == 2)
-            #expect(try TrafficEvent.all(in: copies.file(file)).allSatisfy { $0.type != compressed })
-            try await Mysqlbinlog.decode([copies.file(file)], options: ["--verify-binlog-checksum"], output: "/dev/null")
+            #expect(try TrafficEvent.all(in: copies.path(file)).allSatisfy { $0.type != compressed })
+            try await Mysqlbinlog.decode([copies.path(file)], options: ["--verify-binlog-checksum"], output: "/dev/null")
         }
 
         @Test("for a named consumer the log is kept while it is away, over a change of leaders, and up to its limit")
         func consumer() async throws {
             let name = MySQLServer.Account().name
-            let replica = try await MySQLServer.start("replica", options: TrafficServers.quickOptions)
+            let replica = try await MySQLServer.start("replica", options: MySQLServer.quickOptions)
             try await replica.replicate(fromPort: cluster.nodes[1].mysqlPort)
             try await replica.waitToApply(try await primary.executedGTIDSet())
             try await cluster.control("consumers", "add", name, "--hold-bytes", "16MiB")
@@ -166,7 +157,7 @@ extension IntegrationTests {
             let killed = try await cluster.killLeader()
             try await cluster.waitForLeader(otherThan: killed)
             try await write(megabytes: 6)
-            try await waitUntilAllIsHeld()
+            try await site.waitUntilCommitted()
             let plan = try await cluster.control("purge", "--keep-bytes", "4MiB", "--dry-run")
             #expect(plan.contains("held back by the consumer \(name): "), "\(plan)")
             #expect(try await cluster.running[0].segments().bytes > 2 * Self.keptBytes)
@@ -179,7 +170,7 @@ extension IntegrationTests {
 
             try await replica.execute("STOP REPLICA")
             try await write(megabytes: 22)
-            try await waitUntilAllIsHeld()
+            try await site.waitUntilCommitted()
             try await waitForPurge()
             try await cluster.nodes[0].waitToReport("that the consumer lost its part") { report in
                 report.alerts.contains { $0.code == "consumer_purged" && $0.message.contains("'\(name)'") }

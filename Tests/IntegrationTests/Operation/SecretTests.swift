@@ -32,21 +32,21 @@ extension IntegrationTests {
 
         @Test("the secret is changed while rows are written, and no connection ends; if it is lost, passwords are set again")
         func change() async throws {
-            async let starting = MySQLServer.start("primary", options: TrafficServers.quickOptions)
-            let replica = try await MySQLServer.start("replica", options: TrafficServers.quickOptions)
+            async let starting = MySQLServer.start("primary", options: MySQLServer.quickOptions)
+            let replica = try await MySQLServer.start("replica", options: MySQLServer.quickOptions)
             let primary = try await starting
             try await primary.create()
             try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT)")
             // The last node reads the secret file through a link, so that it can get a change later than the others.
             let folder = try TemporaryFolder("secret")
-            let link = folder.file("link")
+            let link = folder.path("link")
             func point(to path: String) throws {
                 try FileManager.default.createSymbolicLink(atPath: link + ".new", withDestinationPath: path)
                 try #require(rename(link + ".new", link) == 0)
             }
             let cluster = try NodeCluster(upstreamPort: primary.port, ownFlags: { $0 == "n3" ? ["--secret-file", link] : [] })
-            try FileManager.default.copyItem(atPath: cluster.secretFile, toPath: folder.file("copy"))
-            try point(to: folder.file("copy"))
+            try FileManager.default.copyItem(atPath: cluster.secretFile, toPath: folder.path("copy"))
+            try point(to: folder.path("copy"))
             try await cluster.startAll()
             try await replica.replicate(fromPort: cluster.nodes[0].mysqlPort)
             try await replica.waitToApply(try await primary.executedGTIDSet())
@@ -92,7 +92,7 @@ extension IntegrationTests {
             #expect(cluster.nodes[0].errors.contains("the secret file \(cluster.secretFile) is missing"))
             try write(Self.newSecret())
             try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: cluster.secretFile)
-            for node in cluster.nodes { _ = try node.launch() }
+            for node in cluster.nodes { try node.launch() }
             try await eventually("the lost passwords to be named") {
                 try await Self.alerts(cluster).contains { $0.hasSuffix(": upstream, user repl") }
             }

@@ -36,7 +36,7 @@ extension IntegrationTests {
             let folder = try TemporaryFolder("mistakes")
             let flags = ["--min-free", "5", "--log-format", "json"]
             let check = try await Command.succeed(
-                try Repository.program("kingbus-node"), flags + ["--data-dir", folder.file("data"), "--check-config"])
+                try Repository.program("kingbus-node"), flags + ["--data-dir", folder.path("data"), "--check-config"])
             #expect(check.text.hasPrefix("the node can start, but the configuration has "), "\(check.text)")
             let node = try await NodeProcess.start(upstreamPort: nil, flags: flags)
             for errors in [check.errors, node.errors] { #expect(errors.contains(#"{"level":"warning","message":"--min-free is only 5"#)) }
@@ -53,7 +53,7 @@ extension IntegrationTests {
             let cluster = try NodeCluster(
                 upstreamPort: nil, ownFlags: { $0 == "n1" ? ["--upstream", upstream] : [] },
                 environment: { $0 == "n1" ? ["KINGBUS_UPSTREAM_PASSWORD": "secret"] : [:] })
-            for node in cluster.nodes { _ = try node.launch() }
+            for node in cluster.nodes { try node.launch() }
             try await eventually("the cluster to have its upstream") {
                 let answer = try await cluster.nodes[2].get("/v1/upstream")
                 return String(decoding: answer.body, as: UTF8.self).contains("compression=zstd")

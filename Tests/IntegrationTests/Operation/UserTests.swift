@@ -7,8 +7,8 @@ extension IntegrationTests {
     @Suite("Users", .serialized) struct Users {
         @Test("a replica's password is changed while rows are written: both work until the old one is ended, and no row is missing")
         func newPassword() async throws {
-            async let starting = MySQLServer.start("primary", options: TrafficServers.quickOptions)
-            let replica = try await MySQLServer.start("replica", options: TrafficServers.quickOptions)
+            async let starting = MySQLServer.start("primary", options: MySQLServer.quickOptions)
+            let replica = try await MySQLServer.start("replica", options: MySQLServer.quickOptions)
             let primary = try await starting
             try await primary.create()
             try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT)")
@@ -108,6 +108,6 @@ private enum OlderRelease {
     /// - Returns: the path of its kingbus-node.
     static func unpackNode(into folder: TemporaryFolder) async throws -> String {
         try await Command.succeed("/usr/bin/env", ["tar", "-C", folder.path, "--zstd", "-xf", archive, "kingbus-node"])
-        return folder.file("kingbus-node")
+        return folder.path("kingbus-node")
     }
 }

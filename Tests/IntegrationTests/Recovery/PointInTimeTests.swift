@@ -7,36 +7,36 @@ extension IntegrationTests {
         /// The log of the tests: work, a wrong UPDATE, work, and a DROP TABLE.
         struct Accident {
             var update: String
-            var beforeUpdate: RecoverySite.Moment
+            var beforeUpdate: Site.Moment
             var dropTime: String
             var drop: String
-            var beforeDrop: RecoverySite.Moment
-            var end: RecoverySite.Moment
+            var beforeDrop: Site.Moment
+            var end: Site.Moment
 
-            init(at site: RecoverySite) async throws {
+            init(at site: Site) async throws {
                 try await site.work()
                 _ = try await site.commit("INSERT INTO shop.gate VALUES (1)")
                 try await site.work()
-                beforeUpdate = try await RecoverySite.moment(of: site.primary)
+                beforeUpdate = try await Site.moment(of: site.primary)
                 update = try await site.commit("UPDATE shop.stock SET count = -1")
                 try await site.work()
-                beforeDrop = try await RecoverySite.moment(of: site.primary)
+                beforeDrop = try await Site.moment(of: site.primary)
                 dropTime = try await site.now()
                 drop = try await site.commit("DROP TABLE shop.orders")
                 _ = try await site.commit("INSERT INTO shop.gate VALUES (2)")
-                end = try await RecoverySite.moment(of: site.primary)
+                end = try await Site.moment(of: site.primary)
                 try await site.store()
             }
 
             /// The end of the log without the DROP TABLE.
-            var endWithOrders: RecoverySite.Moment {
-                RecoverySite.Moment(gtids: end.gtids, tables: end.tables.merging(beforeDrop.tables) { newer, _ in newer })
+            var endWithOrders: Site.Moment {
+                Site.Moment(gtids: end.gtids, tables: end.tables.merging(beforeDrop.tables) { newer, _ in newer })
             }
         }
 
         @Test("a dump and a copy are brought to a time, a GTID and the end, also after kill -9; a refused server is not changed")
         func recovery() async throws {
-            let site = try await RecoverySite()
+            let site = try await Site.forRecovery()
             let accident = try await Accident(at: site)
             try await site.restoreDump()
             try await plan(site, accident)
@@ -48,7 +48,7 @@ extension IntegrationTests {
             try await purged(site)
         }
 
-        private func plan(_ site: RecoverySite, _ accident: Accident) async throws {
+        private func plan(_ site: Site, _ accident: Accident) async throws {
             let before = try await site.state(of: site.spare)
             let plan = try await site.pitr(["--until", accident.dropTime])
             try #require(plan.status == .code(0), "\(plan.errors)")
@@ -59,20 +59,20 @@ extension IntegrationTests {
             #expect(try await site.state(of: site.spare) == before)
         }
 
-        private func refusals(_ site: RecoverySite, _ accident: Accident) async throws {
+        private func refusals(_ site: Site, _ accident: Accident) async throws {
             let cut = ["--before", accident.update]
-            try await site.expectRefusal("server_uuid of the upstream", cut, on: site.primary)
-            try await site.expectRefusal("from after the cut", ["--before", site.gtid(afterBackup: 0)])
-            try await site.expectRefusal("from after the cut", ["--until", "2020-01-01"])
-            try await site.expectRefusal("nothing to apply", ["--before", site.gtid(afterBackup: 1)])
-            try await site.expectRefusal("no transaction at or after that time", ["--until", "2099-01-01"])
-            try await site.expectRefusal("--skip already", cut + ["--skip", site.gtid(afterBackup: -1)])
-            try await site.expectRefusal("not before the cut", cut + ["--skip", accident.drop])
-            try await site.expectRefusal("a later cut at each run", ["--until", "-1s"], code: 64)
-            try await site.expectRefusal("refuses", cut + ["--replica-user", "nobody"], code: 77)
+            try await site.expectPitrRefusal("server_uuid of the upstream", cut, on: site.primary)
+            try await site.expectPitrRefusal("from after the cut", ["--before", site.gtid(afterBackup: 0)])
+            try await site.expectPitrRefusal("from after the cut", ["--until", "2020-01-01"])
+            try await site.expectPitrRefusal("nothing to apply", ["--before", site.gtid(afterBackup: 1)])
+            try await site.expectPitrRefusal("no transaction at or after that time", ["--until", "2099-01-01"])
+            try await site.expectPitrRefusal("--skip already", cut + ["--skip", site.gtid(afterBackup: -1)])
+            try await site.expectPitrRefusal("not before the cut", cut + ["--skip", accident.drop])
+            try await site.expectPitrRefusal("a later cut at each run", ["--until", "-1s"], code: 64)
+            try await site.expectPitrRefusal("refuses", cut + ["--replica-user", "nobody"], code: 77)
 
             try await site.onSpare("CREATE USER weak@'127.0.0.1'; GRANT SELECT, REPLICATION CLIENT ON *.* TO weak@'127.0.0.1'")
-            try await site.expectRefusal("its user lacks RELOAD", cut, as: "weak", code: 77)
+            try await site.expectPitrRefusal("its user lacks RELOAD", cut, as: "weak", code: 77)
             for (reason, change, undo) in [
                 (
                     "replicate_ignore_db is", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (shop)",
@@ -87,23 +87,23 @@ extension IntegrationTests {
                 ),
             ] {
                 try await site.onSpare(change)
-                try await site.expectRefusal(reason, cut)
+                try await site.expectPitrRefusal(reason, cut)
                 try await site.onSpare(undo)
             }
 
             try await site.spare.replicate(fromPort: site.primary.port, as: .init(name: "nobody"), channel: "old", starts: false)
-            try await site.expectRefusal("a stopped replication", cut)
+            try await site.expectPitrRefusal("a stopped replication", cut)
             try await site.onSpare("START REPLICA IO_THREAD")
-            try await site.expectRefusal("it replicates from", cut)
+            try await site.expectPitrRefusal("it replicates from", cut)
             try await site.onSpare("STOP REPLICA; RESET REPLICA ALL")
 
             try await site.spare.execute("INSERT INTO shop.gate VALUES (9)")
-            try await site.expectRefusal("the cluster does not have", cut)
+            try await site.expectPitrRefusal("the cluster does not have", cut)
             try await site.onSpare("RESET BINARY LOGS AND GTIDS")
-            try await site.expectRefusal("none of the cluster's GTIDs", cut)
+            try await site.expectPitrRefusal("none of the cluster's GTIDs", cut)
         }
 
-        private func cuts(_ site: RecoverySite, _ accident: Accident) async throws {
+        private func cuts(_ site: Site, _ accident: Accident) async throws {
             try await site.restoreDump()
             try await site.onSpare("SET GLOBAL sync_binlog = 7; SET PERSIST init_replica = 'SET @a = ''*/'''")
             let settings = try await site.settings()
@@ -117,7 +117,7 @@ extension IntegrationTests {
         }
 
         /// The first UPDATE of `shop.stock` does not find its row.
-        private func applierError(_ site: RecoverySite, _ accident: Accident) async throws {
+        private func applierError(_ site: Site, _ accident: Accident) async throws {
             try await site.restoreDump()
             try await site.onSpare("DELETE FROM shop.stock WHERE id = 2")
             let result = try await site.pitr(["--to-end", "--no-sync", "--run"])
@@ -127,12 +127,12 @@ extension IntegrationTests {
             try await site.recover(["--to-end"], to: accident.end)
         }
 
-        private func killedCommandAndServer(_ site: RecoverySite, _ accident: Accident) async throws {
+        private func killedCommandAndServer(_ site: Site, _ accident: Accident) async throws {
             try await site.restoreCopy(options: ["--sync-binlog=5"])
             let settings = try await site.settings()
             let options = ["--until", accident.dropTime, "--no-sync"]
             try await site.closeGate()
-            let first = try site.begin(options)
+            let first = try site.beginPitr(options)
             try await site.waitAtGate()
             await first.kill()
             let other = try await site.pitr(["--before", accident.update, "--run"])
@@ -145,9 +145,9 @@ extension IntegrationTests {
             #expect(try await site.settings().symmetricDifference(settings) == [])
         }
 
-        private func preparedTransaction(_ site: RecoverySite) async throws {
+        private func preparedTransaction(_ site: Site) async throws {
             try await site.primary.execute("XA START 'a', 'b'; INSERT INTO shop.gate VALUES (3); XA END 'a', 'b'; XA PREPARE 'a', 'b'")
-            let prepared = try await RecoverySite.moment(of: site.primary)
+            let prepared = try await Site.moment(of: site.primary)
             var commit = ""
             // The session that has prepared it may not have ended yet.
             try await eventually("XA COMMIT") {
@@ -156,24 +156,24 @@ extension IntegrationTests {
             }
             try await site.store()
             #expect(try await site.recover(["--before", commit], to: prepared).contains("\n  X'61',X'62',1\n"))
-            try await site.recover(["--to-end"], to: try await RecoverySite.moment(of: site.primary))
+            try await site.recover(["--to-end"], to: try await Site.moment(of: site.primary))
         }
 
-        private func purged(_ site: RecoverySite) async throws {
+        private func purged(_ site: Site) async throws {
             try await site.primary.execute("CREATE TABLE shop.large (id INT PRIMARY KEY, item LONGTEXT)")
             for id in 1...3 {
                 try await site.primary.execute("INSERT INTO shop.large VALUES (\(id), REPEAT('x', 1100000))")
                 try await site.store()
             }
             try await site.cluster.control("purge", "--keep-bytes", "1", "--yes")
-            try await site.expectRefusal("the cluster has purged", ["--to-end"])
+            try await site.expectPitrRefusal("the cluster has purged", ["--to-end"])
         }
 
         // MARK: - The long run
 
         @Test("a recovery goes on after any of its statements, also if the server was killed there", .enabled(if: isLongRun))
         func interruptions() async throws {
-            let site = try await RecoverySite()
+            let site = try await Site.forRecovery()
             let accident = try await Accident(at: site)
             // Without the DROP TABLE, and before the last transaction.
             let last = try await site.commit("DELETE FROM shop.stock")
@@ -211,7 +211,7 @@ extension IntegrationTests {
 
         @Test("a recovery crosses a change of the primary, and goes on when its node or its server is killed", .enabled(if: isLongRun))
         func failures() async throws {
-            let site = try await RecoverySite(nodes: 3)
+            let site = try await Site.forRecovery(nodes: 3)
             let replica = try await MySQLServer.start("replica")
             try await replica.create()
             try await replica.replicate(fromAnyOf: site.cluster.nodes)
@@ -220,42 +220,42 @@ extension IntegrationTests {
             // More than the relay log and the sockets can hold.
             try await site.primary.execute(String(repeating: "INSERT INTO shop.orders (item) VALUES (REPEAT('x', 100000));", count: 300))
             try await replica.waitToApply(try await site.primary.executedGTIDSet())
-            try await site.expectRefusal("server_uuid of the replica", ["--to-end"], on: replica)
+            try await site.expectPitrRefusal("server_uuid of the replica", ["--to-end"], on: replica)
 
             await site.primary.kill()
             try await replica.execute("STOP REPLICA; RESET REPLICA ALL")
             try await site.cluster.control(
                 "upstream", "set", "mysql://repl@127.0.0.1:\(replica.port)", "--yes", "--password-file",
-                site.cluster.nodes[0].folder.file("password"))
+                site.cluster.nodes[0].folder.path("password"))
             try await site.work(on: replica)
-            let moment = try await RecoverySite.moment(of: replica)
+            let moment = try await Site.moment(of: replica)
             let options = ["--until", try await site.now(on: replica)]
             _ = try await site.commit("DROP TABLE shop.orders", on: replica)
             try await site.store(from: replica)
 
             try await site.restoreCopy(keepsUUID: true)
-            try await site.expectRefusal("a primary whose transactions are in the log", options)
+            try await site.expectPitrRefusal("a primary whose transactions are in the log", options)
 
             let slow = ["--relay-log-space-limit=2M", "--max-relay-log-size=256K", "--replica-pending-jobs-size-max=1M"]
             try await site.restoreCopy(options: slow)
             try await site.closeGate()
-            let first = try site.begin(options)
+            let first = try site.beginPitr(options)
             try await site.waitAtGate()
             let second = try await site.pitr(options + ["--run"])
             #expect(second.errors.contains("another kingbus-ctl pitr works on it"), "\(second.errors)")
             let port = try await site.spare.sourcePort()
             await site.cluster.nodes.first { $0.mysqlPort == port }?.kill()
             try await site.openGate()
-            #expect(try await first.exit(within: .seconds(300)) == .code(0), "\(site.errors)")
-            #expect(site.errors.contains("the server now reads from"))
+            #expect(try await first.exit(within: .seconds(300)) == .code(0), "\(site.pitrErrors)")
+            #expect(site.pitrErrors.contains("the server now reads from"))
             try await site.expectSpare(at: moment)
 
             try await site.restoreCopy(options: slow)
             try await site.closeGate()
-            let third = try site.begin(options)
+            let third = try site.beginPitr(options)
             try await site.waitAtGate()
             await site.spare.kill()
-            #expect(try await third.exit(within: .seconds(300)) == .code(69), "\(site.errors)")
+            #expect(try await third.exit(within: .seconds(300)) == .code(69), "\(site.pitrErrors)")
             try await site.spare.start()
             try await site.recover(options, to: moment)
 
@@ -270,12 +270,12 @@ extension IntegrationTests {
             "options of the server that could lose transactions are refused, and one without a binlog is recovered", .enabled(if: isLongRun)
         )
         func options() async throws {
-            let site = try await RecoverySite()
+            let site = try await Site.forRecovery()
             let accident = try await Accident(at: site)
             let cut = ["--before", accident.drop]
             try await site.restoreCopy(options: ["--persisted-globals-load=OFF", "--replica-skip-errors=1032", "--replicate-do-db=other"])
             for reason in ["persisted_globals_load is OFF", "replica_skip_errors is 1032", "replicate_do_db is other"] {
-                try await site.expectRefusal(reason, cut)
+                try await site.expectPitrRefusal(reason, cut)
             }
             try await site.restoreCopy(options: ["--disable-log-bin", "--super-read-only", "--performance-schema=OFF"])
             try await site.recover(cut + ["--no-sync"], to: accident.beforeDrop)
@@ -283,14 +283,14 @@ extension IntegrationTests {
             // The user with the exact name wins, so the node would not end the dump.
             try await site.restoreCopy()
             try await site.cluster.control(
-                "users", "add", "repl+before=\(accident.drop)", "--password-file", site.cluster.nodes[0].folder.file("password"))
-            try await site.expectRefusal("does not end a dump at the cut", cut)
+                "users", "add", "repl+before=\(accident.drop)", "--password-file", site.cluster.nodes[0].folder.path("password"))
+            try await site.expectPitrRefusal("does not end a dump at the cut", cut)
 
             let reader = try await MySQLServer.start("reader")
             try await reader.execute("SET GLOBAL gtid_purged = '\(site.backup)'")
             try await reader.replicate(fromPort: site.spare.port)
             try await eventually("a replica of the spare server") { try await !site.spare.query("SHOW REPLICAS").isEmpty }
-            try await site.expectRefusal("replicas read from it", ["--to-end"])
+            try await site.expectPitrRefusal("replicas read from it", ["--to-end"])
         }
     }
 }

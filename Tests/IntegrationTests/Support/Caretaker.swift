@@ -1,5 +1,7 @@
+import Foundation
 import Glibc
 import Synchronization
+import TestSupport
 
 /// Ends the processes that the tests started, and removes their files, if this process dies before it has done so itself.
 ///
@@ -55,5 +57,14 @@ final class Caretaker: Sendable {
             var line = line
             line.withUTF8 { _ = write(pipe, $0.baseAddress, $0.count) }
         }
+    }
+}
+
+extension TemporaryFolder {
+    /// A folder of one test or server, which is also removed if the tests crash.
+    ///
+    /// - Parameter name: begins the folder's name, to tell it from others.
+    convenience init(_ name: String) throws {
+        try self.init("\(name)-\(UInt32.random(in: .min ... .max))", in: URL(filePath: Caretaker.shared.folder))
     }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Certificates for three nodes and their authority, made with the commands of `docs/install.md`. They are removed with the last reference.
 final class CertificateFolder: Sendable {
@@ -23,15 +24,15 @@ final class CertificateFolder: Sendable {
     /// The flags of a node.
     func flags(_ name: String) -> [String] {
         [
-            "--peer-tls-cert", folder.file("\(name).pem"), "--peer-tls-key", folder.file("\(name).key"),
-            "--peer-tls-ca", folder.file("ca.pem"),
+            "--peer-tls-cert", folder.path("\(name).pem"), "--peer-tls-key", folder.path("\(name).key"),
+            "--peer-tls-ca", folder.path("ca.pem"),
         ]
     }
 
     /// Copies a node's certificate and key into another folder, where they replace the node's files. The certificate of the authority there stays.
     func replace(_ name: String, in other: CertificateFolder) throws {
         for file in ["\(name).pem", "\(name).key"] {
-            _ = try other.folder.write(String(contentsOfFile: folder.file(file), encoding: .utf8), to: file)
+            _ = try other.folder.write(String(contentsOfFile: folder.path(file), encoding: .utf8), to: file)
         }
     }
 }

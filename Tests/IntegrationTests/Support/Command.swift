@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A program that ran to its end.
 struct CommandResult: Sendable {
@@ -28,12 +29,12 @@ enum Command {
         let folder = try TemporaryFolder("command")
         let process = try ChildProcess(
             executable, arguments, environment: environment, standardInput: input,
-            standardOutput: output ?? folder.file("output"), standardError: folder.file("errors"))
+            standardOutput: output ?? folder.path("output"), standardError: folder.path("errors"))
         let status = try await process.exit(within: deadline)
         return CommandResult(
             status: status,
-            output: output == nil ? try Data(contentsOf: URL(filePath: folder.file("output"))) : Data(),
-            errors: String(decoding: try Data(contentsOf: URL(filePath: folder.file("errors"))), as: UTF8.self))
+            output: output == nil ? try Data(contentsOf: URL(filePath: folder.path("output"))) : Data(),
+            errors: String(decoding: try Data(contentsOf: URL(filePath: folder.path("errors"))), as: UTF8.self))
     }
 
     /// Runs a program that must exit with 0.

@@ -23,12 +23,7 @@ enum FreePort {
     private static func canListen(on port: Int) -> Bool {
         let descriptor = socket(AF_INET, tcpSocket, 0)
         defer { close(descriptor) }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = in_port_t(port).bigEndian
-        address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
-        return withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0 }
-        }
+        var address = SocketAddress(INADDR_LOOPBACK, UInt16(port))
+        return address.with { bind(descriptor, $0, $1) } == 0
     }
 }

@@ -47,7 +47,7 @@ final class MariaDBServer: Sendable {
     private func start(_ options: [String]) async throws {
         let child = try ChildProcess(
             try await Self.program("server"), [folder.path, "--port=\(port)", "--server-id=\(port)"] + options,
-            standardError: folder.file("error.log"))
+            standardError: folder.path("error.log"))
         process.withLock { $0 = child }
         let client = try await Self.program("mariadb")
         try await eventually("MariaDB to answer, or to end") {
@@ -55,10 +55,10 @@ final class MariaDBServer: Sendable {
             return try await Command.run(client, clientOptions + ["--execute=SELECT 1"]).status == .code(0)
         }
         if let status = child.exitStatus {
-            throw CommandFailed(description: "MariaDB did not start (\(status)): see \(folder.file("error.log"))")
+            throw CommandFailed(description: "MariaDB did not start (\(status)): see \(folder.path("error.log"))")
         }
     }
 
     /// The options with which a stock client connects to this server as root.
-    var clientOptions: [String] { ["--socket=\(folder.file("socket"))", "--user=root"] }
+    var clientOptions: [String] { ["--socket=\(folder.path("socket"))", "--user=root"] }
 }

@@ -18,12 +18,14 @@ extension MySQLServer {
     }
 
     /// Creates an account that may replicate. This is not in the binlog, so the first GTID belongs to the test itself.
-    func create(_ account: Account = Account()) async throws {
+    ///
+    /// - Parameter host: from where it may log in.
+    func create(_ account: Account = Account(), at host: String = "127.0.0.1") async throws {
         try await execute(
             """
             SET sql_log_bin = 0;
-            CREATE USER \(account.name)@'127.0.0.1' IDENTIFIED BY '\(account.password)';
-            GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account.name)@'127.0.0.1';
+            CREATE USER \(account.name)@'\(host)' IDENTIFIED BY '\(account.password)';
+            GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account.name)@'\(host)';
             """)
     }
 
@@ -67,8 +69,11 @@ extension MySQLServer {
             starts: starts)
     }
 
-    func replicate(fromAnyOf nodes: [NodeProcess]) async throws {
-        try await replicate(fromAnyOf: nodes.map { (host: "127.0.0.1", port: $0.mysqlPort) })
+    func replicate(fromAnyOf nodes: [NodeProcess], as account: Account = Account(), settings: [String] = [], starts: Bool = true)
+        async throws
+    {
+        let sources = nodes.map { (host: $0.address, port: $0.mysqlPort) }
+        try await replicate(fromAnyOf: sources, as: account, settings: settings, starts: starts)
     }
 
     /// The port of the source that it reads from, or tries to connect to.
@@ -108,7 +113,9 @@ extension MySQLServer {
     }
 
     /// `CHECKSUM TABLE` of every table of some databases, by `database.table`.
-    func tableChecksums(_ databases: String...) async throws -> [String: String] {
+    func tableChecksums(_ databases: String...) async throws -> [String: String] { try await checksums(of: databases) }
+
+    func checksums(of databases: [String]) async throws -> [String: String] {
         let names = databases.map { "'\($0)'" }.joined(separator: ", ")
         let tables = try await query(
             """

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 extension MySQLServer {
     /// Runs statements in a session of their own and returns the rows of all their results, by columns. NULL reads `NULL`.
@@ -12,9 +13,19 @@ extension MySQLServer {
             let script = try TemporaryFolder("sql")
             return try await query(contentsOf: try script.write(sql, to: "script.sql"), within: deadline)
         }
-        return try await withCheckedThrowingContinuation { continuation in
-            Thread.detachNewThread { [port, space] in
-                continuation.resume(with: Result { try SQLSession.run(sql, as: user, port: port, in: space, within: deadline) })
+        return try await Self.run(sql, as: user, at: port, from: space, within: deadline)
+    }
+
+    /// Runs statements on the server to which a port leads, for example a port of a load balancer.
+    ///
+    /// - Parameter space: the network from which it connects.
+    static func run(
+        _ sql: String, as user: String = "root", at port: Int, of host: String = "127.0.0.1", from space: NetworkNamespace? = nil,
+        within deadline: Duration = .seconds(60)
+    ) async throws -> [[String]] {
+        try await withCheckedThrowingContinuation { continuation in
+            Thread.detachNewThread {
+                continuation.resume(with: Result { try SQLSession.run(sql, as: user, host: host, port: port, in: space, within: deadline) })
             }
         }
     }

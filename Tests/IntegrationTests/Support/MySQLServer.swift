@@ -41,6 +41,9 @@ final class MySQLServer: Sendable {
         return server
     }
 
+    /// Options that make a server fast. Its data may be lost in a crash, and fit into memory.
+    static let quickOptions = ["--innodb-flush-log-at-trx-commit=0", "--innodb-buffer-pool-size=512M", "--innodb-redo-log-capacity=512M"]
+
     /// The option with which a server stores the names of databases and tables in lower case. With it, MySQL 8.0 and newer start slowly.
     static let lowerCaseNames = "--lower-case-table-names=1"
 
@@ -51,7 +54,7 @@ final class MySQLServer: Sendable {
         try await Command.succeed(
             try await RealServers.program("mysqld", of: release),
             [
-                "--initialize-insecure", "--disable-log-bin", Self.lowerCaseNames, "--datadir=\(folder.file("data"))",
+                "--initialize-insecure", "--disable-log-bin", Self.lowerCaseNames, "--datadir=\(folder.path("data"))",
                 "--init-file=\(users)",
             ],
             within: .seconds(300))
@@ -80,7 +83,7 @@ final class MySQLServer: Sendable {
             try await RealServers.program("server", of: release), [folder.path, "--port=\(port)", "--server-id=\(serverID)"] + options,
             in: space)
         for triesLeft in [1, 0] {
-            let child = try ChildProcess(executable, arguments, standardError: folder.file("error.log"))
+            let child = try ChildProcess(executable, arguments, standardError: folder.path("error.log"))
             process.withLock { $0 = child }
             do {
                 try await eventually("\(name) to answer on port \(port), or to end", within: .seconds(90)) {
@@ -117,19 +120,22 @@ final class MySQLServer: Sendable {
         await process.withLock { $0.take() }?.kill()
     }
 
+    /// Sends a signal, if it runs: SIGSTOP, SIGCONT.
+    func signal(_ number: Int32) { process.withLock { $0?.signal(number) } }
+
     /// Its process; nil after `stop` and `kill`.
     var pid: Int32? { process.withLock { $0?.pid } }
 
     /// Its binlog files, oldest first.
     var binlogFiles: [String] {
         get throws {
-            try FileManager.default.contentsOfDirectory(atPath: folder.file("data")).filter {
+            try FileManager.default.contentsOfDirectory(atPath: folder.path("data")).filter {
                 $0.hasPrefix("binlog.") && $0 != "binlog.index"
             }
-            .sorted().map { folder.file("data/\($0)") }
+            .sorted().map { folder.path("data/\($0)") }
         }
     }
 
     /// What it has logged.
-    var errorLog: String { (try? String(contentsOfFile: folder.file("error.log"), encoding: .utf8)) ?? "" }
+    var errorLog: String { folder.text("error.log") }
 }

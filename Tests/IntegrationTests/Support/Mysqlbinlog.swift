@@ -1,3 +1,5 @@
+import TestSupport
+
 /// The stock mysqlbinlog, over files and over the network.
 enum Mysqlbinlog {
     /// Decodes binlog files.

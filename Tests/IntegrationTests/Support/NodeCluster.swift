@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 import TestSupport
 
-/// A cluster of three nodes, n1 to n3, on free ports of 127.0.0.1. They stop when the last reference is released.
+/// A cluster of three nodes, n1 to n3, on free ports of 127.0.0.1 or on the machines of a network. They stop when the last reference is released.
 ///
 ///     let cluster = try await NodeCluster.start(upstreamPort: primary.port)
 ///     let killed = try await cluster.killLeader()
@@ -15,6 +15,8 @@ final class NodeCluster: Sendable {
     /// The file that every member has as its `--secret-file`.
     let secretFile: String
     private let folder: TemporaryFolder
+    /// The network in which kingbus-ctl runs.
+    private let space: NetworkNamespace?
 
     /// Starts all three and waits until they are ready.
     ///
@@ -31,24 +33,31 @@ final class NodeCluster: Sendable {
     ///
     /// - Parameters:
     ///   - count: how many of the three nodes there are.
+    ///   - isStandalone: whether the only node starts without a list of members and without the secret.
+    ///   - opensAdminPorts: whether kingbus-ctl reaches the nodes of a network from its machine `outside`.
     ///   - ownFlags: more flags for the node of this name.
     ///   - environment: environment variables for the node of this name, in addition to those of the tests.
     init(
-        count: Int = names.count, upstreamPort: Int?, as account: MySQLServer.Account = MySQLServer.Account(), flags: [String] = [],
-        ownFlags: (String) -> [String] = { _ in [] }, environment: (String) -> [String: String?] = { _ in [:] }
+        count: Int = names.count, isStandalone: Bool = false, in network: NamespaceNetwork? = nil, opensAdminPorts: Bool = false,
+        upstreamPort: Int?, of upstreamHost: String = "127.0.0.1", as account: MySQLServer.Account = MySQLServer.Account(),
+        flags: [String] = [], ownFlags: (String) -> [String] = { _ in [] }, environment: (String) -> [String: String?] = { _ in [:] }
     ) throws {
         folder = try TemporaryFolder("cluster")
+        space = network?.outside.space
         let key = (0..<64).map { _ in String(UInt8.random(in: 0..<16), radix: 16) }.joined()
-        let secret = try folder.write(key + "\n", to: "secret")
-        guard chmod(secret, 0o600) == 0 else { throw CommandFailed(description: "\(secret) cannot be made private") }
-        secretFile = secret
-        let ports = Self.names.prefix(count).map { _ in FreePort.next() }
-        let initialCluster = zip(Self.names, ports).map { "\($0)=127.0.0.1:\($1)" }.joined(separator: ",")
-        nodes = try zip(Self.names, ports).map { name, port in
+        secretFile = try folder.writePrivate(key + "\n", to: "secret")
+        let members = (0..<count).map { index in
+            (
+                name: Self.names[index], machine: network?.members[index],
+                port: network == nil ? FreePort.next() : NodeProcess.portsOfMachine.peer
+            )
+        }
+        let list = members.map { "\($0.name)=\($0.machine?.address ?? "127.0.0.1"):\($0.port)" }.joined(separator: ",")
+        let common = (isStandalone ? [] : ["--initial-cluster", list, "--secret-file", secretFile]) + flags
+        nodes = try members.map { name, machine, port in
             try NodeProcess(
-                name, upstreamPort: upstreamPort, as: account, peerPort: port,
-                flags: ["--initial-cluster", initialCluster, "--secret-file", secret] + flags + ownFlags(name),
-                environment: environment(name))
+                name, on: machine, opensAdminPort: opensAdminPorts, upstreamPort: upstreamPort, of: upstreamHost, as: account,
+                peerPort: port, flags: common + ownFlags(name), environment: environment(name))
         }
     }
 
@@ -73,6 +82,13 @@ final class NodeCluster: Sendable {
         for node in nodes {
             try await eventually("\(node.name) to be ready", within: deadline) { try await node.get("/readyz").status == 200 }
         }
+    }
+
+    /// The status of each node.
+    func reports() async throws -> [NodeReport] {
+        var reports: [NodeReport] = []
+        for node in nodes { reports.append(try await node.report()) }
+        return reports
     }
 
     // MARK: - The leader
@@ -141,10 +157,26 @@ final class NodeCluster: Sendable {
 
     @discardableResult
     func control(_ arguments: [String]) async throws -> String {
+        let (executable, words) = try controlCommand(arguments)
+        return try await Command.succeed(executable, words).text
+    }
+
+    /// Runs kingbus-ctl with the addresses of the running nodes, whatever its exit status.
+    func tryControl(
+        _ arguments: [String], environment: [String: String?] = [:], within deadline: Duration = .seconds(120)
+    ) async throws -> CommandResult {
+        let (executable, words) = try controlCommand(arguments)
+        return try await Command.run(executable, words, environment: environment, within: deadline)
+    }
+
+    /// The program and the arguments that run kingbus-ctl with the addresses of the running nodes.
+    func controlCommand(_ arguments: [String]) throws -> (String, [String]) {
         let addresses = running.map(\.adminURL).joined(separator: ",")
-        return try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses]).text
+        return NetworkNamespace.command(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses], in: space)
     }
 
     /// The ends of all logs, for messages.
-    var logs: String { nodes.map { "the log of \($0.name):\n\($0.errors.suffix(3000))" }.joined(separator: "\n") }
+    var logs: String {
+        nodes.map { "the log of \($0.name)\($0.exitStatus.map { " (\($0))" } ?? ""):\n\($0.errors.suffix(3000))" }.joined(separator: "\n")
+    }
 }

@@ -3,25 +3,31 @@ import FoundationNetworking
 import Synchronization
 import TestSupport
 
-/// A kingbus-node on free ports of 127.0.0.1. If its flags do not name other members, it is a cluster of its own. It stops when the last reference is
-/// released.
+/// A kingbus-node on free ports of 127.0.0.1, or on a machine of a `NamespaceNetwork`. If its flags do not name other members, it is a cluster of its
+/// own. It stops when the last reference is released.
 ///
 ///     let node = try await NodeProcess.start(upstreamPort: primary.port)
 ///     try await replica.replicate(fromPort: node.mysqlPort)
 ///     await node.kill()
 ///     try await node.start()
 final class NodeProcess: Sendable {
+    /// The ports of a node that has a machine of its own.
+    static let portsOfMachine = (mysql: 3307, admin: 8707, peer: 7707)
+
     let name: String
-    let mysqlPort = FreePort.next()
-    let adminPort = FreePort.next()
+    let machine: NamespaceNetwork.Machine?
+    /// Where replicas and other members reach it.
+    let address: String
+    let mysqlPort: Int
+    let adminPort: Int
     let peerPort: Int
+    let adminURL: String
     let folder: TemporaryFolder
     private let flags: [String]
     private let environment: [String: String?]
     private let process: Mutex<ChildProcess?>
 
-    var dataDirectory: String { folder.file("data") }
-    var adminURL: String { "http://127.0.0.1:\(adminPort)" }
+    var dataDirectory: String { folder.path("data") }
 
     /// Starts a node and waits until it is ready.
     ///
@@ -38,24 +44,35 @@ final class NodeProcess: Sendable {
     }
 
     /// Prepares a node without starting it.
+    ///
+    /// - Parameter opensAdminPort: whether other machines reach the admin port of a node on a machine.
     init(
-        _ name: String, upstreamPort: Int?, as account: MySQLServer.Account, peerPort: Int = FreePort.next(), flags: [String],
+        _ name: String, on machine: NamespaceNetwork.Machine? = nil, opensAdminPort: Bool = false, upstreamPort: Int?,
+        of upstreamHost: String = "127.0.0.1", as account: MySQLServer.Account, peerPort: Int = FreePort.next(), flags: [String],
         environment: [String: String?] = [:]
     ) throws {
         self.name = name
+        self.machine = machine
         self.environment = environment
         self.peerPort = peerPort
+        address = machine?.address ?? "127.0.0.1"
+        mysqlPort = machine == nil ? FreePort.next() : Self.portsOfMachine.mysql
+        adminPort = machine == nil ? FreePort.next() : Self.portsOfMachine.admin
+        adminURL = "http://\(opensAdminPort ? address : "127.0.0.1"):\(adminPort)"
         folder = try TemporaryFolder(name)
         process = Mutex(nil)
-        let password = try folder.write(account.password, to: "password")
-        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: password)
+        let password = try folder.writePrivate(account.password, to: "password")
         var all = [
-            "--name", name, "--data-dir", folder.file("data"), "--mysql-listen", "127.0.0.1:\(mysqlPort)",
-            "--admin-listen", "127.0.0.1:\(adminPort)", "--peer-listen", "127.0.0.1:\(peerPort)",
+            "--name", name, "--data-dir", folder.path("data"), "--mysql-listen", "\(address):\(mysqlPort)",
+            "--admin-listen", "127.0.0.1:\(adminPort)", "--peer-listen", "\(address):\(peerPort)",
             "--replica-user", account.name, "--replica-password-file", password,
         ]
+        if machine != nil {
+            all.append("--insecure")
+            if opensAdminPort { all += ["--admin-listen", "0.0.0.0:\(adminPort)", "--admin-advertise", "\(address):\(adminPort)"] }
+        }
         if let upstreamPort {
-            all += ["--upstream", "mysql://\(account.name)@127.0.0.1:\(upstreamPort)", "--upstream-password-file", password]
+            all += ["--upstream", "mysql://\(account.name)@\(upstreamHost):\(upstreamPort)", "--upstream-password-file", password]
         }
         self.flags = all + flags
     }
@@ -88,10 +105,11 @@ final class NodeProcess: Sendable {
     /// Starts it and does not wait: for starts that are to fail, or to be interrupted.
     ///
     /// - Parameter program: the path of another release's kingbus-node.
+    @discardableResult
     func launch(_ program: String? = nil) throws -> ChildProcess {
+        let (executable, arguments) = NetworkNamespace.command(try program ?? Repository.program("kingbus-node"), flags, in: machine?.space)
         let child = try ChildProcess(
-            try program ?? Repository.program("kingbus-node"), flags, environment: environment, standardOutput: folder.file("output"),
-            standardError: folder.file("errors"))
+            executable, arguments, environment: environment, standardOutput: folder.path("output"), standardError: folder.path("errors"))
         process.withLock { $0 = child }
         return child
     }
@@ -118,13 +136,34 @@ final class NodeProcess: Sendable {
     /// Whether it runs; false if it has ended by itself, too.
     var isRunning: Bool { process.withLock { $0?.isRunning ?? false } }
 
+    /// How it ended by itself; nil if it runs, or if `stop` or `kill` has ended it.
+    var exitStatus: ExitStatus? { process.withLock { $0?.exitStatus } }
+
     /// What it wrote to standard error in all its runs.
-    var errors: String { (try? String(contentsOfFile: folder.file("errors"), encoding: .utf8)) ?? "" }
+    var errors: String { folder.text("errors") }
 
     /// An answer of the admin port.
     func get(_ path: String, withinSeconds seconds: TimeInterval = 30) async throws -> (status: Int, body: Data) {
+        try await request("GET", path, withinSeconds: seconds)
+    }
+
+    /// Sends a request to the admin port. On a machine, it goes to the machine's own 127.0.0.1, which no fault of the network touches.
+    ///
+    /// - Parameter body: JSON.
+    func request(
+        _ method: String, _ path: String, _ body: String? = nil, withinSeconds seconds: TimeInterval = 30
+    ) async throws -> (status: Int, body: Data) {
+        if let space = machine?.space {
+            return try await onThread {
+                try NamespaceClient(in: space, port: adminPort, withinSeconds: Int(seconds)).request(method, path, body)
+            }
+        }
         guard let url = URL(string: adminURL + path) else { throw CommandFailed(description: "\(path) is no path") }
-        let (body, response) = try await URLSession.shared.data(for: URLRequest(url: url, timeoutInterval: seconds))
-        return ((response as? HTTPURLResponse)?.statusCode ?? 0, body)
+        var request = URLRequest(url: url, timeoutInterval: seconds)
+        request.httpMethod = method
+        request.httpBody = body.map { Data($0.utf8) }
+        if method != "GET" { request.setValue("application/json", forHTTPHeaderField: "Content-Type") }
+        let (answer, response) = try await URLSession.shared.data(for: request)
+        return ((response as? HTTPURLResponse)?.statusCode ?? 0, answer)
     }
 }

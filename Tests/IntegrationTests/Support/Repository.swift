@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Where the checkout and its built programs are.
 enum Repository {

@@ -25,15 +25,16 @@ struct SQLSession: ~Copyable {
     /// Runs statements, up to the first that fails, and returns the rows of all their results, by columns. NULL reads `NULL`.
     ///
     /// - Parameters:
-    ///   - port: on 127.0.0.1.
+    ///   - host: an IPv4 address.
+    ///   - space: the network from which it connects.
     ///   - deadline: for all of them together. The server may go on with a statement that is given up.
     /// - Throws: `CommandFailed` with the server's error, or `TimedOut`.
     static func run(
-        _ sql: String, as user: String = "root", port: Int, in space: NetworkNamespace?, within deadline: Duration
+        _ sql: String, as user: String = "root", host: String, port: Int, in space: NetworkNamespace?, within deadline: Duration
     ) throws -> [[String]] {
         let open = { socket(AF_INET, tcpSocket, 0) }
         var session = SQLSession(try space?.inside(open) ?? open(), within: deadline)
-        try session.logIn(user, port)
+        try session.logIn(user, host, port)
         return try session.query(sql)
     }
 
@@ -45,9 +46,13 @@ struct SQLSession: ~Copyable {
 
     deinit { close(descriptor) }
 
-    private mutating func logIn(_ user: String, _ port: Int) throws {
-        var address = SocketAddress(INADDR_LOOPBACK, UInt16(port))
+    private mutating func logIn(_ user: String, _ host: String, _ port: Int) throws {
+        var address = SocketAddress(UInt32(bigEndian: inet_addr(host)), UInt16(port))
+        // Without a limit, the kernel would try to connect to a silent host for minutes.
+        var limit = timeval(tv_sec: Int((deadline / .seconds(1)).rounded(.up)), tv_usec: 0)
+        setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         guard address.with({ connect(descriptor, $0, $1) }) == 0 else {
+            if errno == EINPROGRESS { throw TimedOut("a connection to \(host):\(port)", deadline) }
             throw CommandFailed(description: "no server listens on port \(port)")
         }
         // The greeting has the server's version after one byte.

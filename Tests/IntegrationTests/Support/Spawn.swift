@@ -51,7 +51,8 @@ func spawn(
 
     let words = ([executable] + arguments).map { strdup($0) } + [nil]
     // A node would warn about the variables that control the tests.
-    let inherited = merged([:]).keys.filter { executable.hasSuffix("/kingbus-node") && $0.hasPrefix("KINGBUS_") }
+    let program = executable.hasSuffix("/nsenter") ? arguments.dropFirst().first ?? "" : executable
+    let inherited = merged([:]).keys.filter { program.hasSuffix("/kingbus-node") && $0.hasPrefix("KINGBUS_") }
     let changes = environment.merging(inherited.map { ($0, String?.none) }) { given, _ in given }
     let settings = merged(changes).map { strdup("\($0.key)=\($0.value)") } + [nil]
     defer { (words + settings).forEach { free($0) } }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Simulates a disk that hangs: in a process with this environment, fdatasync and fsync do not return while a certain file exists.
 final class StalledDisk: Sendable {
@@ -26,17 +27,17 @@ final class StalledDisk: Sendable {
     /// Uses the C compiler that comes with Swift.
     init() async throws {
         folder = try TemporaryFolder("stall")
-        library = folder.file("stall.so")
+        library = folder.path("stall.so")
         let source = try folder.write(Self.source, to: "stall.c")
         try await Command.succeed("/usr/bin/env", ["clang", "-shared", "-fPIC", "-O1", "-o", library, source, "-ldl"])
     }
 
     /// The environment variables for the process of this name.
     func environment(of name: String) -> [String: String?] {
-        ["LD_PRELOAD": library, "KINGBUS_TEST_STALL": folder.file(name)]
+        ["LD_PRELOAD": library, "KINGBUS_TEST_STALL": folder.path(name)]
     }
 
     func begin(_ name: String) throws { _ = try folder.write("", to: name) }
 
-    func end(_ name: String) throws { try FileManager.default.removeItem(atPath: folder.file(name)) }
+    func end(_ name: String) throws { try FileManager.default.removeItem(atPath: folder.path(name)) }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -37,7 +38,7 @@ extension IntegrationTests {
             #expect(answer.text == "1\n\(text)\n")
             let copies = try TemporaryFolder("copies")
             try await Mysqlbinlog.copy(fromPort: node.mysqlPort, startingAt: "binlog.000001", to: copies.path, options: [option])
-            let sql = try await Mysqlbinlog.decode([copies.file("binlog.000001")], options: ["--verify-binlog-checksum"]).text
+            let sql = try await Mysqlbinlog.decode([copies.path("binlog.000001")], options: ["--verify-binlog-checksum"]).text
             #expect(sql.contains("CREATE DATABASE shop"))
         }
 

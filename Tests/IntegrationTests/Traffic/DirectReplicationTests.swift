@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -57,9 +58,9 @@ extension IntegrationTests {
             try await Mysqlbinlog.copy(fromPort: primary.port, startingAt: "binlog.000001", to: copies.path)
 
             let first = try #require(try primary.binlogFiles.first)
-            let difference = try await Command.run("/usr/bin/cmp", [first, copies.file("binlog.000001")])
+            let difference = try await Command.run("/usr/bin/cmp", [first, copies.path("binlog.000001")])
             #expect(difference.status == .code(0), "\(difference.text)")
-            let sql = try await Mysqlbinlog.decode([copies.file("binlog.000001")], options: ["--verify-binlog-checksum"]).text
+            let sql = try await Mysqlbinlog.decode([copies.path("binlog.000001")], options: ["--verify-binlog-checksum"]).text
             #expect(sql.contains("CREATE TABLE shop.t"))
         }
     }

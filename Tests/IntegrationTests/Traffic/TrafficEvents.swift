@@ -58,7 +58,7 @@ extension TrafficEvent: CustomStringConvertible {
     var description: String { "event of type \(type) and \(bytes.count) bytes at \(file):\(offset)" }
 }
 
-extension TrafficServers {
+extension Site {
     /// The events in the primary's own files, except STOP and PREVIOUS_GTIDS.
     func primaryEvents() throws -> [TrafficEvent] {
         try primary.binlogFiles.flatMap { try TrafficEvent.all(in: $0) }.filter { $0.type != 3 && $0.type != TrafficEvent.previousGTIDs }
@@ -66,8 +66,8 @@ extension TrafficServers {
 
     /// The events in the segments, except the headers of the segments and the events that Kingbus has added.
     func segmentEvents() async throws -> [TrafficEvent] {
-        let own = try await status().serverID
-        return try segments.flatMap { file in
+        let own = try await node.report().serverID
+        return try node.segmentFiles.flatMap { file in
             let events = try TrafficEvent.all(in: file)
             guard events.count > 2, events[0].type == TrafficEvent.formatDescription, events[1].type == TrafficEvent.previousGTIDs
             else {

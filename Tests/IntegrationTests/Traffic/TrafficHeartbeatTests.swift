@@ -4,11 +4,11 @@ import Testing
 
 extension IntegrationTests.Traffic {
     /// The replica receives nothing but heartbeats for this long. It would end the connection after a shorter silence.
-    private static var idleSeconds: Int { isLongRun ? 180 : TrafficServers.silenceLimitSeconds + 2 }
+    private static var idleSeconds: Int { isLongRun ? 180 : Site.silenceLimitSeconds + 2 }
 
     @Test("a replica idles on heartbeats without a reconnect")
     func replicaIdlesOnHeartbeats() async throws {
-        let servers = try TrafficServers.current
+        let servers = try Site.current
         try await servers.settle()
         let replica = servers.replicas[1]
         let transactions = try await servers.sent("transactions", to: replica)
@@ -48,10 +48,10 @@ extension MySQLServer {
     }
 }
 
-extension TrafficServers {
+extension Site {
     /// The ID that the node has given to a replica's connection.
     fileprivate func connectionID(of replica: MySQLServer) async throws -> UInt64 {
-        try #require(try await status().replicas.first { $0.serverID == replica.serverID }).id
+        try #require(try await node.report().replicas.first { $0.serverID == replica.serverID }).id
     }
 
     /// A counter of the node's metrics.

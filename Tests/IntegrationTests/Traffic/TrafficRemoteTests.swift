@@ -5,14 +5,14 @@ import Testing
 extension IntegrationTests.Traffic {
     @Test("mysqlbinlog --raw copies the primary's files from the node byte by byte")
     func rawCopyEqualsPrimaryFiles() async throws {
-        let servers = try TrafficServers.current
+        let servers = try Site.current
         try await servers.settle()
         let copies = try TemporaryFolder("copies")
         try await Mysqlbinlog.copy(fromPort: servers.node.mysqlPort, startingAt: "binlog.000001", to: copies.path)
         let originals = try servers.primary.binlogFiles
         #expect(try FileManager.default.contentsOfDirectory(atPath: copies.path).count == originals.count)
         for original in originals {
-            let copy = copies.file(String(original.split(separator: "/").last ?? ""))
+            let copy = copies.path(String(original.split(separator: "/").last ?? ""))
             let isEqual = try fileBytes(copy) == fileBytes(original)
             #expect(isEqual, "\(original)")
         }
@@ -20,12 +20,12 @@ extension IntegrationTests.Traffic {
 
     @Test("mysqlbinlog --stop-never follows through a change of file")
     func rawCopyFollows() async throws {
-        let servers = try TrafficServers.current
+        let servers = try Site.current
         try await servers.settle()
         let first = try await servers.primary.binlogEnd().file
         let copies = try TemporaryFolder("followed")
         let follower = try await Mysqlbinlog.follow(
-            port: servers.node.mysqlPort, startingAt: first, to: copies.path, errors: copies.file("errors"))
+            port: servers.node.mysqlPort, startingAt: first, to: copies.path, errors: copies.path("errors"))
         try await eventually("the file that was asked for") { try copies.size(of: first) > 0 }
         try await servers.primary.execute(
             """
@@ -34,8 +34,8 @@ extension IntegrationTests.Traffic {
             INSERT INTO shop.keyless VALUES (5, 'followed');
             """)
         for file in [first, try await servers.primary.binlogEnd().file] {
-            let original = try fileBytes(servers.primary.folder.file("data/\(file)"))
-            try await eventually("\(file) to be copied") { try fileBytes(copies.file(file)) == original }
+            let original = try fileBytes(servers.primary.folder.path("data/\(file)"))
+            try await eventually("\(file) to be copied") { try fileBytes(copies.path(file)) == original }
         }
         #expect(follower.isRunning, "it ended: \(String(describing: follower.exitStatus))")
         await follower.kill()
@@ -43,7 +43,7 @@ extension IntegrationTests.Traffic {
 
     @Test("by GTID, mysqlbinlog gets from the node what it gets from the primary, without what it excludes")
     func gtidDumpExcludes() async throws {
-        let servers = try TrafficServers.current
+        let servers = try Site.current
         try await servers.settle()
         let uuid = try #require(try await servers.primary.query("SELECT @@server_uuid").first?.first)
         // Whole entries, parts of entries, and a tag whose untagged neighbours stay.
@@ -88,6 +88,6 @@ extension IntegrationTests.Traffic {
 
 extension TemporaryFolder {
     func size(of name: String) throws -> Int {
-        try FileManager.default.attributesOfItem(atPath: file(name))[.size] as? Int ?? 0
+        try FileManager.default.attributesOfItem(atPath: path(name))[.size] as? Int ?? 0
     }
 }

@@ -1,3 +1,5 @@
+import TestSupport
+
 /// Small transactions in every form in which a primary with GTIDs writes them.
 struct TrafficShapes {
     /// The databases that the traffic fills.

@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension IntegrationTests.Traffic {
     @Test("--start-datetime and --stop-datetime print from the segments what they print from the primary's files")
     func timesSelectTheSame() async throws {
-        let servers = try TrafficServers.current
+        let servers = try Site.current
         try await servers.settle()
         let events = try servers.primaryEvents()
         let seconds = Set(events.filter { [33, 42].contains($0.type) }.map(\.timestamp)).sorted()
@@ -23,7 +24,7 @@ extension IntegrationTests.Traffic {
             if let stop { options.append("--stop-datetime=\(Self.text(stop))") }
             let expected = try await Self.decoded(try servers.primary.binlogFiles, options)
             #expect(expected.count { $0.contains("GTID_NEXT= '") } > 0)
-            let found = try await Self.decoded(try servers.segments, options)
+            let found = try await Self.decoded(try servers.node.segmentFiles, options)
             #expect(found.count == expected.count)
             let difference = zip(found, expected).first { $0 != $1 }
             #expect(difference == nil, "\(options): \(String(describing: difference))")

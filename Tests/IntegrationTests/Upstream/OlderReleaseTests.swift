@@ -14,11 +14,11 @@ extension IntegrationTests {
             "a primary that is cut off is replaced and returns without a lost commit, and changes are undone",
             arguments: [MySQLRelease.v80, .v84])
         func failover(on release: MySQLRelease) async throws {
-            let servers = try await FailoverServers.start(release: release)
-            let clients = FailoverClients(of: servers)
+            let servers = try await Site.forFailover(release: release)
+            let clients = servers.failoverClients()
             try await clients.write { try await PrimaryFault.cutOff.strike(servers, clients) }
             try await servers.expectAll(clients)
-            let primary = servers[try await servers.settle()]
+            let primary = servers[try await servers.settleServers()]
             #expect(try await primary.value("SELECT @@version").hasPrefix("\(release)."))
             try await expectAcknowledgedCommits(on: primary)
             try await expectFlashback(on: primary)
@@ -94,7 +94,7 @@ extension IntegrationTests {
             try await server.execute(Self.tables)
             let before = try await server.tableChecksums("fb")
             let folder = try TemporaryFolder("undo")
-            let (output, schema) = (folder.file("undo"), ["--schema", server.flashbackURL])
+            let (output, schema) = (folder.path("undo"), ["--schema", server.flashbackURL])
             func expectUndone(_ way: Comment, by undo: (String) async throws -> Void) async throws {
                 let file = try await server.binlog(of: Self.changes)
                 #expect(try await server.tableChecksums("fb") != before)

@@ -16,21 +16,40 @@ extension IntegrationTests {
         private static let enabling =
             "SET PERSIST rpl_semi_sync_source_timeout = 4294967295; SET PERSIST rpl_semi_sync_source_enabled = ON"
 
-        private static func start() async throws -> (MySQLServer, NodeCluster, MySQLServer) {
-            async let starting = MySQLServer.start("replica", options: TrafficServers.quickOptions + ["--super-read-only=ON"])
-            let primary = try await MySQLServer.start("primary", options: ["--plugin-load-add=semisync_source.so", "--sync-binlog=1"])
-            try await primary.create()
-            try await primary.execute(
-                """
-                CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY);
-                \(Self.enabling)
-                """)
-            let cluster = try await NodeCluster.start(upstreamPort: primary.port)
-            let replica = try await starting
-            try await replica.replicate(fromAnyOf: cluster.nodes)
-            try await cluster.waitForLeader().waitToReport("the promise") { $0.upstream.semiSync && $0.alerts.isEmpty }
-            try await waitForStandbys(primary)
-            return (primary, cluster, replica)
+        private static let primaryOptions = ["--plugin-load-add=semisync_source.so", "--sync-binlog=1"]
+
+        private static func start() async throws -> Site {
+            let site = try await Site([("primary", primaryOptions), ("replica", MySQLServer.quickOptions + ["--super-read-only=ON"])])
+                .start(after: "CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY); \(enabling)")
+            try await site["replica"].replicate(fromAnyOf: site.cluster.nodes)
+            try await site.cluster.waitForLeader().waitToReport("the promise") { $0.upstream.semiSync && $0.alerts.isEmpty }
+            try await waitForStandbys(site.primary)
+            return site
+        }
+
+        /// Clients that insert their numbers. A statement may fail, but must not wait forever.
+        ///
+        /// - Parameter changesAccounts: whether they first change an account. While such a change waits for its ACK, the primary lets nobody in.
+        private static func clients(_ count: Int, changesAccounts: Bool = false) -> [Writer] {
+            let writer = Writer(
+                target: .server("primary"), expects: { !($0 is TimedOut) },
+                transaction: { number in
+                    let name = "'u\(number)'@'%'"
+                    let changes = changesAccounts ? "CREATE USER \(name); GRANT SELECT ON safe.* TO \(name); DROP USER \(name); " : ""
+                    return changes + "INSERT INTO safe.t VALUES (\(number))"
+                })
+            return Array(repeating: writer, count: count)
+        }
+
+        /// Kills processes, and waits until each statement that was sent before has an answer or has failed.
+        ///
+        /// - Returns: the time from the signal to the end of the processes. A commit that was sent before its end may have been acknowledged by them.
+        private func kill(under clients: WritingClients, _ kill: () async -> Void) async throws -> Range<ContinuousClock.Instant> {
+            let began = ContinuousClock.now
+            await kill()
+            let ended = ContinuousClock.now
+            try await eventually("an answer to each client that waited") { clients.waiting(at: "primary").allSatisfy { $0 >= ended } }
+            return began..<ended
         }
 
         /// Waits until the primary has four connections: the dump, and one connection of each node that is ready for another dump.
@@ -42,17 +61,17 @@ extension IntegrationTests {
         }
 
         /// Waits until every commit that was reported to a client is on the replica.
-        private func expectAll(_ clients: SemiSyncClients, on replica: MySQLServer) async throws {
-            var missing = clients.reported
+        private func expectAll(_ clients: WritingClients, on replica: MySQLServer) async throws {
+            var missing = Set(clients.reported.keys)
             try? await eventually("the reported commits on the replica") {
-                missing = clients.reported.subtracting(try await replica.query("SELECT id FROM safe.t").compactMap { Int($0[0]) })
+                missing = try await clients.missing(in: "safe.t", at: replica)
                 return missing.isEmpty
             }
             try #require(
                 missing.isEmpty, "\(missing.count) of \(clients.reported.count) reported commits are lost: \(missing.sorted().prefix(20))")
         }
 
-        private func printWaits(_ waits: [Duration], _ killed: String, _ clients: SemiSyncClients) {
+        private func printWaits(_ waits: [Duration], _ killed: String, _ clients: WritingClients) {
             let sorted = waits.sorted().map(\.milliseconds)
             print(
                 "semi-sync: \(killed) killed \(waits.count) times, \(clients.reported.count) commits reported; from the kill to the next one"
@@ -61,39 +80,30 @@ extension IntegrationTests {
 
         @Test("no reported commit is lost, and no client waits forever, when leaders die, accounts are changed and no connection is left")
         func leadersDie() async throws {
-            let (primary, cluster, replica) = try await Self.start()
+            let site = try await Self.start()
+            let (primary, cluster, replica) = (site.primary, site.cluster, site["replica"])
             try await primary.execute("SET GLOBAL max_connections = \(Self.maxConnections)")
-            let clients = SemiSyncClients(of: primary)
+            let clients = WritingClients(of: site, Self.clients(Self.writers) + Self.clients(1, changesAccounts: true))
             var waits: [Duration] = []
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for _ in 0..<Self.writers { group.addTask { await clients.send(SemiSyncClients.row) } }
-                group.addTask { await clients.send(SemiSyncClients.account) }
+            try await clients.write {
                 for round in 0..<Self.leaderKills {
                     do {
-                        let (reported, refusals) = (clients.reported.count, clients.refusals)
-                        try await eventually("commits") { clients.reported.count >= reported + Self.commits }
-                        if round % Self.roundsPerCrowd == 1 {
-                            clients.setCrowd(true)
-                            for _ in 0..<Self.maxConnections + 10 {
-                                group.addTask { await clients.send(isExtra: true, SemiSyncClients.row) }
-                            }
-                            try await eventually("the primary to have no connection left") { clients.refusals > refusals }
+                        let refusals = clients.refusals
+                        try await clients.waitForCommits(Self.commits)
+                        let crowd = Self.clients(round % Self.roundsPerCrowd == 1 ? Self.maxConnections + 10 : 0)
+                        let killed = try await clients.write(with: crowd) {
+                            try await eventually("the primary to have no connection left") { crowd.isEmpty || clients.refusals > refusals }
+                            let leader = try await cluster.waitForLeader()
+                            let time = try await kill(under: clients) { await leader.kill() }
+                            waits.append(try await clients.firstCommit(after: time.upperBound).reported - time.lowerBound)
+                            return leader
                         }
-                        let leader = try await cluster.waitForLeader()
-                        await clients.note { await leader.kill() }
-                        try await eventually("the next commit, and an answer to each client that waited, after \(leader.name) was killed") {
-                            clients.recovery != nil && clients.haveAnswers
-                        }
-                        clients.setCrowd(false)
-                        waits.append(try #require(clients.recovery))
-                        try await leader.start()
+                        try await killed.start()
                         try await Self.waitForStandbys(primary)
                     } catch {
                         throw CommandFailed(description: "round \(round): \(error)\n\(cluster.logs)")
                     }
                 }
-                clients.stop()
-                try await group.waitForAll()
             }
             try await replica.waitToApply(try await primary.executedGTIDSet())
             try await expectAll(clients, on: replica)
@@ -104,37 +114,32 @@ extension IntegrationTests {
 
         @Test("what the primary has reported before it dies together with a node is in the log and on the replica")
         func primaryDies() async throws {
-            let (primary, cluster, replica) = try await Self.start()
-            let clients = SemiSyncClients(of: primary)
+            let site = try await Self.start()
+            let (primary, cluster, replica) = (site.primary, site.cluster, site["replica"])
+            let clients = WritingClients(of: site, Self.clients(Self.writers))
             var waits: [Duration] = []
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for _ in 0..<Self.writers { group.addTask { await clients.send(SemiSyncClients.row) } }
+            try await clients.write {
                 for round in 0..<Self.primaryKills {
                     do {
-                        let reported = clients.reported.count
-                        try await eventually("commits") { clients.reported.count >= reported + Self.commits }
+                        try await clients.waitForCommits(Self.commits)
                         let leader = try await cluster.waitForLeader()
                         let node = round.isMultiple(of: 2) ? leader : cluster.others(than: leader.name)[0]
-                        await clients.note {
+                        let time = try await kill(under: clients) {
                             async let primaryIsGone: Void = primary.kill()
                             await node.kill()
                             await primaryIsGone
                         }
-                        try await eventually("the clients to lose the primary") { clients.haveAnswers }
                         // The other nodes elect a leader without the log of the killed one. Then that one cannot help any more.
                         try await cluster.waitForLeader(otherThan: node.name)
                         async let restart: Void = node.start()
                         try await expectAll(clients, on: replica)
                         try await primary.start()
                         try await restart
-                        try await eventually("a commit after the primary and \(node.name) were killed") { clients.recovery != nil }
-                        waits.append(try #require(clients.recovery))
+                        waits.append(try await clients.firstCommit(after: time.upperBound).reported - time.lowerBound)
                     } catch {
                         throw CommandFailed(description: "round \(round): \(error)\n\(cluster.logs)")
                     }
                 }
-                clients.stop()
-                try await group.waitForAll()
             }
             try await expectAll(clients, on: replica)
             #expect(try await cluster.control("verify").contains("n1, n2, n3 agree up to entry"))
@@ -143,18 +148,17 @@ extension IntegrationTests {
 
         @Test(
             "a leader that alone loses its way to the primary transfers leadership to a node that can pull, and commits go on",
-            .enabled("needs root, network namespaces and iptables") { await NamespaceNetwork.isPermitted() })
+            .needsNamespaces)
         func leaderIsCutOff() async throws {
-            let cluster = try await NamespaceCluster.start(
-                options: ["--plugin-load-add=semisync_source.so", "--sync-binlog=1"], preparation: Self.enabling)
-            try await Self.waitForStandbys(cluster.primary)
-            let leader = try cluster.leader()
-            try await cluster.network.apply([.primaryRefuses], to: leader)
-            do { try await cluster.primary.execute("INSERT INTO network.numbered (filler) VALUES ('x')") } catch {
-                throw CommandFailed(description: "no other node has acknowledged the commit: \(error)\n\(cluster.ends)")
+            let site = try await Site.onMachines(options: Self.primaryOptions, preparation: Self.enabling)
+            try await Self.waitForStandbys(site.primary)
+            let leader = try await site.leaderIndex()
+            try await site.network.apply([.primaryRefuses], to: leader)
+            do { try await site.primary.execute("INSERT INTO network.numbered (filler) VALUES ('x')") } catch {
+                throw CommandFailed(description: "no other node has acknowledged the commit: \(error)\n\(site.cluster.logs)")
             }
-            #expect(try cluster.leader() != leader)
-            #expect(cluster.nodes[leader].errors.contains("leadership is transferred to a node that can read from the primary"))
+            #expect(try await site.leaderIndex() != leader)
+            #expect(site.cluster.nodes[leader].errors.contains("leadership is transferred to a node that can read from the primary"))
         }
 
         @Test("a replica of a node acknowledges what it has received", arguments: ["uncompressed", "zlib", "zstd"])

@@ -10,8 +10,8 @@ extension IntegrationTests {
         /// A server's data as they were at some moment.
         private struct DataCopy {
             private let server: MySQLServer
-            private var data: String { server.folder.file("data") }
-            private var copy: String { server.folder.file("copy") }
+            private var data: String { server.folder.path("data") }
+            private var copy: String { server.folder.path("copy") }
 
             /// Stops the server while its data are copied.
             init(of server: MySQLServer) async throws {
@@ -92,7 +92,7 @@ extension IntegrationTests {
             try await Mysqlbinlog.copy(fromPort: node.mysqlPort, startingAt: "binlog.000001", to: copies.path)
             let names = try FileManager.default.contentsOfDirectory(atPath: copies.path).sorted()
             for start in ["binlog.", "e2-binlog.", "e3-binlog."] { #expect(names.contains { $0.hasPrefix(start) }, "\(names)") }
-            let text = try await Mysqlbinlog.decode(names.map(copies.file), options: ["--verify-binlog-checksum"]).text
+            let text = try await Mysqlbinlog.decode(names.map(copies.path), options: ["--verify-binlog-checksum"]).text
             #expect(text.split(separator: "\n").count { $0.contains("GTID_NEXT= '") && $0.contains(":") } == 5)
         }
 
@@ -139,7 +139,7 @@ extension IntegrationTests {
             let last = held.replacing(":1-", with: ":")
             #expect(report.upstream.reason?.contains(last) == true, "\(report)")
             try await node.stop()
-            _ = try node.launch()
+            try node.launch()
             #expect(try await node.waitForUpstream("blocked", alert: "upstream_other_transactions").executedGTIDSet == held)
         }
 

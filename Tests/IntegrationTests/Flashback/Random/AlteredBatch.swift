@@ -241,7 +241,7 @@ struct AlteredBatch {
 
     private func runOutput(_ tables: [AlteredCase], _ binlog: String) async throws -> Stop? {
         // Programs append to their output files, so each run has new ones.
-        var path = folder.file("undo-\(tables.count)")
+        var path = folder.path("undo-\(tables.count)")
         let written = try await Command.flashback(options + ["-o", path] + selection(tables, binlog))
         guard written.status == .code(0) else {
             throw WrongResult(description: "\(way.rawValue): after a good check, flashback ended with \(written.status): \(written.errors)")

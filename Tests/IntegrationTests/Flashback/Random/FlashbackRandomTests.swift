@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -9,7 +10,7 @@ extension IntegrationTests {
             _ = try folder.write((0..<12).map { "\($0 * 2)\n" }.joined(), to: "numbers")
             let run = RandomRun(filter: "RandomFlashback", casesPerSeed: 1, ordinarySeeds: { _ in 4 }, variesLetterCase: true)
             let tallies = try await run.run { (seed, site, tally: inout RandomTally) in
-                let test = RandomCase(seed: seed, on: site.server.tested, data: folder.file("numbers"))
+                let test = RandomCase(seed: seed, on: site.server.tested, data: folder.path("numbers"))
                 if RandomRun.isOfOneSeed { print(test.script) }
                 tally.cases += 1
                 try await site.server.dropping(test.drop) { tally += try await RandomCaseRun(test, on: site.server).run() }

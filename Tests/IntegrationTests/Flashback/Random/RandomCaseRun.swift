@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Runs one random case on a server: changes the tables, undoes and redoes the changes, and undoes them with SQL or `--apply`.
 /// Compares all rows after each step.
@@ -27,9 +28,9 @@ struct RandomCaseRun {
             try await expect(before, from: try await applyBinlog("undo"), "undone by binlog output")
             tally.noteExact(.binlog)
             // SQL has something to undo only after the changes were made again.
-            guard try await write(.redone, from: folder.file("undo"), to: "redo", into: &tally) else { return tally }
+            guard try await write(.redone, from: folder.path("undo"), to: "redo", into: &tally) else { return tally }
             try await expect(after, from: try await applyBinlog("redo"), "redone by binlog output")
-            let (changes, again) = (try await RowChangeList(of: binlog), try await RowChangeList(of: folder.file("redo")))
+            let (changes, again) = (try await RowChangeList(of: binlog), try await RowChangeList(of: folder.path("redo")))
             guard changes == again else {
                 throw WrongResult(description: "not the same changes once undone twice: \(changes.difference(from: again))")
             }
@@ -41,7 +42,7 @@ struct RandomCaseRun {
             tally.noteExact(.apply)
         } else if try await write(test.way, from: binlog, to: "undo.sql", into: &tally) {
             let warnings = test.way.hasSchema ? [] : test.hazards.intersection(RandomHazard.warned)
-            let script = try String(contentsOfFile: folder.file("undo.sql"), encoding: .utf8)
+            let script = try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
             for warning in warnings {
                 guard script.prefix(1000).contains(warning.rawValue) else {
                     throw WrongResult(description: "the head of the SQL does not warn: \(warning.rawValue)")
@@ -49,7 +50,7 @@ struct RandomCaseRun {
                 tally.noteWarned(warning)
             }
             if warnings.isEmpty, !test.hazards.contains(.history) {
-                try await expect(before, from: try await apply(folder.file("undo.sql")), "undone by \(test.way.rawValue)")
+                try await expect(before, from: try await apply(folder.path("undo.sql")), "undone by \(test.way.rawValue)")
                 tally.noteExact(test.way)
             }
         }
@@ -75,8 +76,8 @@ struct RandomCaseRun {
     }
 
     private func applyBinlog(_ name: String) async throws -> [String] {
-        let script = folder.file("\(name).decoded")
-        try await server.decode(folder.file(name), to: script)
+        let script = folder.path("\(name).decoded")
+        try await server.decode(folder.path(name), to: script)
         return try await apply(script)
     }
 
@@ -106,7 +107,7 @@ struct RandomCaseRun {
         _ way: RandomTally.Way, from binlog: String, to name: String, into tally: inout RandomTally
     ) async throws -> Bool {
         let options = way.hasSchema ? ["--schema", server.url] : ["--output", way == .sql ? "sql" : "binlog"]
-        return try await flashback(way, options + ["-o", folder.file(name), binlog], into: &tally)
+        return try await flashback(way, options + ["-o", folder.path(name), binlog], into: &tally)
     }
 
     /// Returns false if flashback refuses, and throws if the case has no reason for that.

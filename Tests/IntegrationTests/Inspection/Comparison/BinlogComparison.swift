@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Compares what binlog-inspect and a stock tool (mysqlbinlog or mariadb-binlog) print for a binlog file: each event, each row, each value.
 struct BinlogComparison {
@@ -37,11 +38,11 @@ struct BinlogComparison {
             tool == .mysqlbinlog
                 ? try await RealServers.program("mysqlbinlog", of: .newest) : try await MariaDBServer.program("mariadb-binlog"),
             ["-vv", "--base64-output=decode-rows", "--print-table-metadata", "--local-load=\(folder.path)", path],
-            environment: ["TZ": "UTC"], output: folder.file("stock")
+            environment: ["TZ": "UTC"], output: folder.path("stock")
         )
         let inspect = try Repository.program("binlog-inspect")
-        let text = try await Command.run(inspect, [path], output: folder.file("text"))
-        let json = try await Command.run(inspect, ["--format", "json", path], output: folder.file("json"))
+        let text = try await Command.run(inspect, [path], output: folder.path("text"))
+        let json = try await Command.run(inspect, ["--format", "json", path], output: folder.path("json"))
         var outcome = Outcome()
         if stock.status != .code(0) {
             outcome.stockRefusal =
@@ -51,9 +52,9 @@ struct BinlogComparison {
         if (text.status == .code(0)) != (json.status == .code(0)) {
             outcome.differences.append("text and JSON end differently: \(text.errors)")
         }
-        let decoding = StockDecoding([UInt8](try Data(contentsOf: URL(filePath: folder.file("stock")))))
-        let events = compareEvents(decoding, try lines(folder.file("text")), &outcome)
-        let objects = try lines(folder.file("json")).map { try OrderedJSON(parsing: $0) }
+        let decoding = StockDecoding([UInt8](try Data(contentsOf: URL(filePath: folder.path("stock")))))
+        let events = compareEvents(decoding, try lines(folder.path("text")), &outcome)
+        let objects = try lines(folder.path("json")).map { try OrderedJSON(parsing: $0) }
         compareStatements(decoding, objects, events, &outcome)
         try compareRows(decoding, objects.filter { $0["table"] != nil }, events, &outcome)
         return outcome

@@ -3,48 +3,42 @@ import TestSupport
 import Testing
 
 /// A primary with a backup, the nodes that store its log, and a spare server on which the backup is restored.
-final class RecoverySite: Sendable {
+extension Site {
     /// A place in the log.
     struct Moment {
         var gtids: String
         var tables: [String: String]
     }
 
-    let primary: MySQLServer
-    let spare: MySQLServer
-    let cluster: NodeCluster
+    var spare: MySQLServer { self["spare"] }
     /// The transactions of the backup.
-    let backup: String
-    let folder: TemporaryFolder
+    var backup: String { folder.text("gtids") }
 
-    init(nodes: Int = 1) async throws {
-        folder = try TemporaryFolder("recovery")
-        async let second = MySQLServer.start("spare")
-        primary = try await MySQLServer.start("primary")
-        try await primary.create()
-        try await primary.execute(
-            """
-            CREATE DATABASE shop;
-            CREATE TABLE shop.orders (id INT PRIMARY KEY AUTO_INCREMENT, item LONGTEXT);
-            CREATE TABLE shop.stock (id INT PRIMARY KEY, count INT);
-            CREATE TABLE shop.gate (id INT PRIMARY KEY);
-            INSERT INTO shop.stock VALUES (1, 0), (2, 0);
-            INSERT INTO shop.orders (item) VALUES ('lamp'), ('desk');
-            """)
+    static func forRecovery(nodes: Int = 1) async throws -> Site {
+        let site = try await Site([("primary", []), ("spare", [])], nodes: nodes, flags: ["--segment-size", "1MiB"])
+        let (primary, folder) = (site.primary, site.folder)
+        try await site.prepare(
+            with: """
+                CREATE DATABASE shop;
+                CREATE TABLE shop.orders (id INT PRIMARY KEY AUTO_INCREMENT, item LONGTEXT);
+                CREATE TABLE shop.stock (id INT PRIMARY KEY, count INT);
+                CREATE TABLE shop.gate (id INT PRIMARY KEY);
+                INSERT INTO shop.stock VALUES (1, 0), (2, 0);
+                INSERT INTO shop.orders (item) VALUES ('lamp'), ('desk');
+                """)
         // The tests' servers have no script for mysqldump. It is started as mysqlbinlog is.
         let wrapper = try await RealServers.program("mysqlbinlog")
         let script = try String(contentsOfFile: wrapper, encoding: .utf8).replacing("mysqlbinlog", with: "mysqldump")
         try await Command.succeed(
             "/bin/sh", ["-c", script, wrapper] + primary.clientOptions + ["--single-transaction", "--databases", "shop"],
-            environment: ["MYSQL_PWD": nil], output: folder.file("dump.sql"))
+            environment: ["MYSQL_PWD": nil], output: folder.path("dump.sql"))
         // The mysqldump of MySQL 8.0 commits a FLUSH TABLES.
-        backup = try await primary.executedGTIDSet()
+        _ = try folder.write(try await primary.executedGTIDSet(), to: "gtids")
         try await primary.stop()
-        try await Command.succeed("/bin/cp", ["-r", "--sparse=always", primary.folder.file("data"), folder.file("data")])
+        try await Command.succeed("/bin/cp", ["-r", "--sparse=always", primary.folder.path("data"), folder.path("data")])
         try await primary.start()
-        cluster = try NodeCluster(count: nodes, upstreamPort: primary.port, flags: ["--segment-size", "1MiB"])
-        try await cluster.startAll()
-        spare = try await second
+        try await site.cluster.startAll()
+        return site
     }
 
     // MARK: - The primary's history
@@ -83,9 +77,9 @@ final class RecoverySite: Sendable {
     /// Starts the spare server with the copy of the primary's data directory, and with the primary's `server_id`.
     func restoreCopy(keepsUUID: Bool = false, options: [String] = []) async throws {
         await spare.kill()
-        try FileManager.default.removeItem(atPath: spare.folder.file("data"))
-        try await Command.succeed("/bin/cp", ["-r", "--sparse=always", folder.file("data"), spare.folder.file("data")])
-        if !keepsUUID { try FileManager.default.removeItem(atPath: spare.folder.file("data/auto.cnf")) }
+        try FileManager.default.removeItem(atPath: spare.folder.path("data"))
+        try await Command.succeed("/bin/cp", ["-r", "--sparse=always", folder.path("data"), spare.folder.path("data")])
+        if !keepsUUID { try FileManager.default.removeItem(atPath: spare.folder.path("data/auto.cnf")) }
         spare.options = ["--server-id=\(primary.serverID)"] + options
         try await spare.start()
     }
@@ -97,7 +91,7 @@ final class RecoverySite: Sendable {
             RESET PERSIST; SET GLOBAL read_only = OFF, server_id = \(primary.serverID);
             DROP DATABASE IF EXISTS shop; RESET BINARY LOGS AND GTIDS
             """)
-        try await spare.query(contentsOf: folder.file("dump.sql"))
+        try await spare.query(contentsOf: folder.path("dump.sql"))
     }
 
     /// Runs statements that get no GTID.
@@ -123,29 +117,23 @@ final class RecoverySite: Sendable {
 
     // MARK: - The command
 
-    private static let environment: [String: String?] = ["KINGBUS_REPLICA_PASSWORD": MySQLServer.Account().password, "MYSQL_PWD": nil]
+    private static let pitrEnvironment: [String: String?] = ["KINGBUS_REPLICA_PASSWORD": MySQLServer.Account().password, "MYSQL_PWD": nil]
 
-    private func arguments(_ options: [String], on server: MySQLServer?, as user: String = "root") -> [String] {
-        [
-            "pitr", "mysql://\(user)@127.0.0.1:\((server ?? spare).port)", "--admin",
-            cluster.running.map(\.adminURL).joined(separator: ","),
-        ] + options
+    private func pitrArguments(_ options: [String], on server: MySQLServer?, as user: String = "root") -> [String] {
+        ["pitr", "mysql://\(user)@127.0.0.1:\((server ?? spare).port)"] + options
     }
 
     func pitr(_ options: [String], on server: MySQLServer? = nil, as user: String = "root") async throws -> CommandResult {
-        try await Command.run(
-            try Repository.program("kingbus-ctl"), arguments(options, on: server, as: user), environment: Self.environment,
-            within: .seconds(300))
+        try await cluster.tryControl(pitrArguments(options, on: server, as: user), environment: Self.pitrEnvironment, within: .seconds(300))
     }
 
-    /// Starts a recovery, and does not wait. Its messages go to the file "errors" of ``folder``.
-    func begin(_ options: [String]) throws -> ChildProcess {
-        try ChildProcess(
-            try Repository.program("kingbus-ctl"), arguments(options + ["--run"], on: nil), environment: Self.environment,
-            standardError: folder.file("errors"))
+    /// Starts a recovery, and does not wait. Its messages go to ``pitrErrors``.
+    func beginPitr(_ options: [String]) throws -> ChildProcess {
+        let (executable, arguments) = try cluster.controlCommand(pitrArguments(options + ["--run"], on: nil))
+        return try ChildProcess(executable, arguments, environment: Self.pitrEnvironment, standardError: folder.path("errors"))
     }
 
-    var errors: String { (try? String(contentsOfFile: folder.file("errors"), encoding: .utf8)) ?? "" }
+    var pitrErrors: String { folder.text("errors") }
 
     /// Runs a recovery, and expects that it brings the spare server to a moment.
     ///
@@ -168,7 +156,7 @@ final class RecoverySite: Sendable {
     }
 
     /// Expects that `--run` is refused, and that the server is the same afterwards.
-    func expectRefusal(
+    func expectPitrRefusal(
         _ reason: String, _ options: [String], on server: MySQLServer? = nil, as user: String = "root", code: Int32 = 1,
         sourceLocation: SourceLocation = #_sourceLocation
     ) async throws {

@@ -1,4 +1,5 @@
 import Glibc
+import Testing
 
 /// Machines of a simulated network. Each is a network namespace with an interface eth0, which is connected to a bridge in one more namespace.
 final class NamespaceNetwork: Sendable {
@@ -9,10 +10,11 @@ final class NamespaceNetwork: Sendable {
 
     /// The addresses of the cluster's members, 14 at most.
     static let memberAddresses = "10.77.0.0/28"
-    static let primaryAddress = "10.77.0.100"
+    static let outsideAddress = "10.77.0.100"
 
     let members: [Machine]
-    let primary: Machine
+    /// A machine that is not a member: that of the primary, or that of the clients.
+    let outside: Machine
     private let bridge: NetworkNamespace
 
     /// Whether this process may create such a network, and drop packets in it.
@@ -27,7 +29,7 @@ final class NamespaceNetwork: Sendable {
         var members: [Machine] = []
         for number in 1...count { members.append(try await Self.machine("10.77.0.\(number)", at: bridge)) }
         self.members = members
-        primary = try await Self.machine(Self.primaryAddress, at: bridge)
+        outside = try await Self.machine(Self.outsideAddress, at: bridge)
     }
 
     private static func machine(_ address: String, at bridge: NetworkNamespace) async throws -> Machine {
@@ -53,4 +55,8 @@ final class NamespaceNetwork: Sendable {
         let rules = ["*filter"] + faults.flatMap(\.rules) + ["COMMIT"]
         try await members[member].space.run("iptables-restore <<'END'\n\(rules.joined(separator: "\n"))\nEND")
     }
+}
+
+extension Trait where Self == ConditionTrait {
+    static var needsNamespaces: Self { .enabled("needs root, network namespaces and iptables") { await NamespaceNetwork.isPermitted() } }
 }

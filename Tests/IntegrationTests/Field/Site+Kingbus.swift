@@ -1,7 +1,7 @@
 import Foundation
 
 /// What Kingbus reports, and what a user asks of it.
-extension FieldSite {
+extension Site {
     /// An answer of the first node that runs.
     func get(_ path: String) async throws -> (status: Int, body: Data) {
         guard let node = cluster.nodes.first(where: \.isRunning) else { throw CommandFailed(description: "no node runs") }
@@ -10,13 +10,13 @@ extension FieldSite {
 
     func status() async throws -> NodeReport { try JSONDecoder().decode(NodeReport.self, from: try await get("/v1/status").body) }
 
-    func overview() async throws -> FailoverServers.Report {
-        try JSONDecoder().decode(FailoverServers.Report.self, from: try await get("/v1/servers").body)
+    func overview() async throws -> ServersReport {
+        try JSONDecoder().decode(ServersReport.self, from: try await get("/v1/servers").body)
     }
 
     /// The server that clients should write to; nil while there is none.
-    func primary() async throws -> String? {
-        try JSONDecoder().decode(FailoverServers.Report.Primary.self, from: try await get("/v1/primary").body).server
+    func namedPrimary() async throws -> String? {
+        try JSONDecoder().decode(ServersReport.Primary.self, from: try await get("/v1/primary").body).server
     }
 
     /// Runs kingbus-ctl.
@@ -25,10 +25,8 @@ extension FieldSite {
     @discardableResult
     func control(_ arguments: [String]) async throws -> RefusedRequest? {
         struct Answer: Decodable { var error: RefusedRequest }
-        let addresses = cluster.running.map(\.adminURL).joined(separator: ",")
-        let result = try await Command.run(
-            try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses, "--output", "json"],
-            environment: ["KINGBUS_REPLICA_PASSWORD": FailoverServers.account.password, "MYSQL_PWD": ""])
+        let result = try await cluster.tryControl(
+            arguments + ["--output", "json"], environment: ["KINGBUS_REPLICA_PASSWORD": account.password, "MYSQL_PWD": ""])
         note("kingbus-ctl \(arguments.joined(separator: " ")): \(result.status) \(result.errors.trimmingCharacters(in: .newlines))")
         guard result.status != .code(0) else { return nil }
         let answer = try? JSONDecoder().decode(Answer.self, from: Data((result.errors.split(separator: "\n").last ?? "").utf8))

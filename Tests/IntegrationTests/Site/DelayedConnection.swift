@@ -5,35 +5,45 @@ import Glibc
 struct DelayedConnection {
     private var ways: [Way]
 
-    init(_ one: Int32, _ other: Int32) {
-        for socket in [one, other] {
+    init(client: Int32, server: Int32) {
+        for socket in [client, server] {
             var on: Int32 = 1
             setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
             _ = fcntl(socket, F_SETFL, fcntl(socket, F_GETFL) | O_NONBLOCK)
         }
-        ways = [Way(from: one, to: other), Way(from: other, to: one)]
+        ways = [Way(from: client, to: server), Way(from: server, to: client)]
     }
 
-    /// Waits up to 100 ms until bytes arrive or can be sent, and passes them on.
+    /// Waits up to 50 ms until bytes arrive or can be sent, and reads those that have arrived.
     ///
-    /// - Parameter delay: in microseconds.
-    /// - Returns: whether more can come.
-    mutating func turn(delay: UInt64) -> Bool {
+    /// - Parameters:
+    ///   - delay: in microseconds.
+    ///   - isDeaf: whether the bytes of the client stay where they are.
+    /// - Returns: false after an error.
+    mutating func receive(delay: UInt64, isDeaf: Bool) -> Bool {
+        let open = ways.indices.dropFirst(isDeaf ? 1 : 0)
         let start = Self.now
-        var waiting = ways.flatMap { way in
+        var waiting = ways[open].flatMap { way in
             [
                 pollfd(fd: way.hasEnded ? -1 : way.from, events: Int16(POLLIN), revents: 0),
                 pollfd(fd: way.isFull ? way.to : -1, events: Int16(POLLOUT), revents: 0),
             ]
         }
-        let next = ways.compactMap { $0.isFull ? nil : $0.firstDue }.min()
-        let milliseconds = next.map { $0 <= start ? 0 : min(($0 - start + 999) / 1000, 100) } ?? 100
+        let next = ways[open].compactMap { $0.isFull ? nil : $0.firstDue }.min()
+        let milliseconds = next.map { $0 <= start ? 0 : min(($0 - start + 999) / 1000, 50) } ?? 50
         guard poll(&waiting, nfds_t(waiting.count), Int32(milliseconds)) >= 0 || errno == EINTR else { return false }
-        for index in ways.indices {
-            if waiting[2 * index].revents != 0, !ways[index].receive(due: Self.now + delay) { return false }
-            if !ways[index].deliver(until: Self.now) { return false }
+        for (place, index) in open.enumerated() where waiting[2 * place].revents != 0 { ways[index].receive(due: Self.now + delay) }
+        return true
+    }
+
+    /// Passes on the bytes whose delay is over.
+    ///
+    /// - Returns: false if one side has closed the connection, and the other one has got all its bytes.
+    mutating func deliver(isDeaf: Bool) -> Bool {
+        for index in ways.indices.dropFirst(isDeaf ? 1 : 0) {
+            guard ways[index].deliver(until: Self.now) else { return false }
         }
-        return !ways.allSatisfy(\.isOver)
+        return true
     }
 
     private static var now: UInt64 {
@@ -51,8 +61,6 @@ struct DelayedConnection {
         private(set) var hasEnded = false
         /// The socket takes no more for now.
         private(set) var isFull = false
-        /// Nothing more comes in, and the end was passed on.
-        private(set) var isOver = false
 
         init(from: Int32, to: Int32) {
             self.from = from
@@ -61,36 +69,31 @@ struct DelayedConnection {
 
         var firstDue: UInt64? { delivered < chunks.count ? chunks[delivered].due : nil }
 
-        mutating func receive(due: UInt64) -> Bool {
+        mutating func receive(due: UInt64) {
             var failure: Int32 = 0
             let bytes = [UInt8](unsafeUninitializedCapacity: 256 << 10) { buffer, count in
                 let received = recv(from, buffer.baseAddress, buffer.count, 0)
                 if received < 0 { failure = errno }
                 count = max(received, 0)
             }
-            if failure != 0 { return failure == EAGAIN || failure == EINTR }
+            if failure == EAGAIN || failure == EINTR { return }
             hasEnded = bytes.isEmpty
             // An empty chunk marks the end.
             chunks.append((max(due, chunks.last?.due ?? 0), bytes[...]))
-            return true
         }
 
         mutating func deliver(until now: UInt64) -> Bool {
             isFull = false
             while let due = firstDue, due <= now {
                 let bytes = chunks[delivered].bytes
-                if bytes.isEmpty {
-                    shutdown(to, Int32(SHUT_WR))
-                    isOver = true
-                } else {
-                    let sent = bytes.withUnsafeBytes { send(to, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
-                    if sent < 0 {
-                        isFull = errno == EAGAIN
-                        return isFull || errno == EINTR
-                    }
-                    chunks[delivered].bytes = bytes.dropFirst(sent)
-                    guard chunks[delivered].bytes.isEmpty else { continue }
+                guard !bytes.isEmpty else { return false }
+                let sent = bytes.withUnsafeBytes { send(to, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
+                if sent < 0 {
+                    isFull = errno == EAGAIN
+                    return isFull || errno == EINTR
                 }
+                chunks[delivered].bytes = bytes.dropFirst(sent)
+                guard chunks[delivered].bytes.isEmpty else { continue }
                 chunks[delivered].bytes = []
                 delivered += 1
             }

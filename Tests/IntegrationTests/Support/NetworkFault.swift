@@ -21,7 +21,7 @@ enum NetworkFault: Equatable {
         case .partition: return Self.deafness.rules + Self.muteness.rules
         case .deafness: return ["-A INPUT -i eth0 -s \(members) -j DROP"]
         case .muteness: return ["-A OUTPUT -o eth0 -d \(members) -j DROP"]
-        case .primaryRefuses: return ["-A OUTPUT -o eth0 -d \(NamespaceNetwork.primaryAddress) -p tcp -j REJECT --reject-with tcp-reset"]
+        case .primaryRefuses: return ["-A OUTPUT -o eth0 -d \(NamespaceNetwork.outsideAddress) -p tcp -j REJECT --reject-with tcp-reset"]
         case .loss(let perMille):
             return ["-A INPUT -i eth0 -m statistic --mode random --probability \(Double(perMille) / 1000) -j DROP"]
         }

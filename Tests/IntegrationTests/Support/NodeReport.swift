@@ -1,5 +1,4 @@
 import Foundation
-import FoundationNetworking
 import TestSupport
 
 /// The health of a node and of its cluster, as `GET /v1/status` reports it.
@@ -30,6 +29,17 @@ struct NodeReport: Decodable {
         var reachable: Bool
     }
 
+    struct Replica: Decodable {
+        /// The ID of its connection.
+        var id: UInt64
+        var serverID: Int
+
+        enum CodingKeys: String, CodingKey {
+            case id
+            case serverID = "server_id"
+        }
+    }
+
     struct Refusal: Decodable {
         var count: Int
     }
@@ -40,6 +50,7 @@ struct NodeReport: Decodable {
     var appliedIndex: UInt64
     var serverID: UInt32?
     var members: [Member]
+    var replicas: [Replica]
     var executedGTIDSet: String
     var purgedGTIDSet: String
     var alerts: [Alert]
@@ -47,7 +58,7 @@ struct NodeReport: Decodable {
     var refused: [Refusal]?
 
     enum CodingKeys: String, CodingKey {
-        case leader, term, members, refused
+        case leader, term, members, replicas, refused
         case commitIndex = "commit_index"
         case appliedIndex = "applied_index"
         case serverID = "server_id"
@@ -101,14 +112,9 @@ extension NodeProcess {
     ///
     /// - Parameter body: JSON; nil for a request without a body.
     func change(_ method: String, _ path: String, _ body: String? = "{}") async throws {
-        guard let url = URL(string: adminURL + path) else { throw CommandFailed(description: "\(path) is no path") }
-        var request = URLRequest(url: url, timeoutInterval: 60)
-        request.httpMethod = method
-        request.httpBody = body.map { Data($0.utf8) }
-        request.setValue("application/json", forHTTPHeaderField: "Content-Type")
-        let (body, response) = try await URLSession.shared.data(for: request)
-        guard let status = (response as? HTTPURLResponse)?.statusCode, 200..<300 ~= status else {
-            throw CommandFailed(description: "\(method) \(path): \(String(decoding: body, as: UTF8.self))")
+        let answer = try await request(method, path, body, withinSeconds: 60)
+        guard 200..<300 ~= answer.status else {
+            throw CommandFailed(description: "\(method) \(path): \(String(decoding: answer.body, as: UTF8.self))")
         }
     }
 
@@ -128,6 +134,13 @@ extension NodeProcess {
             let folder = "\(dataDirectory)/segments"
             return try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".binlog") }.sorted()
                 .map { "\(folder)/\($0)" }
+        }
+    }
+
+    /// Waits until its segments have this size. It checks every millisecond, because a fast node soon stores a whole big transaction.
+    func waitToStore(bytes: UInt64) async throws {
+        do { try await eventually("\(name) to store \(bytes) bytes", pausingUpTo: .milliseconds(1)) { try segmentBytes >= bytes } } catch {
+            throw CommandFailed(description: "\(error); its log:\n\(errors.suffix(4000))")
         }
     }
 

@@ -18,15 +18,13 @@ struct SocketAddress {
         guard getsockopt(socket, Int32(IPPROTO_IP), originalTarget, &storage, &size) == 0 else { return nil }
     }
 
-    var port: UInt16 { UInt16(bigEndian: storage.sin_port) }
-
-    /// The address that a socket is bound to.
-    init(of socket: Int32) {
+    /// The other end of a connection; nil if it is not connected.
+    init?(peerOf socket: Int32) {
         var size = socklen_t(MemoryLayout<sockaddr_in>.size)
-        withUnsafeMutablePointer(to: &storage) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { _ = getsockname(socket, $0, &size) }
-        }
+        guard with({ address, _ in getpeername(socket, UnsafeMutablePointer(mutating: address), &size) }) == 0 else { return nil }
     }
+
+    var port: UInt16 { UInt16(bigEndian: storage.sin_port) }
 
     mutating func with<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
         withUnsafePointer(to: &storage) {

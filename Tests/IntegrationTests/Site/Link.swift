@@ -3,8 +3,8 @@ import Glibc
 import Synchronization
 import TestSupport
 
-/// A TCP proxy between the nodes and a server. A test can interrupt it for all nodes or for some.
-final class ServerLink: Sendable {
+/// A TCP proxy between nodes and a server, or between nodes. A test can cut it, or delay its bytes. It needs no kernel that can delay packets.
+final class Link: Sendable {
     enum Fault: Sendable {
         /// Nothing passes, and nothing is closed.
         case silence
@@ -21,27 +21,42 @@ final class ServerLink: Sendable {
         var processes: Set<Int32>?
         /// The number of faults up to now.
         var count = 0
+        var delay = Duration.zero
         var isStopped = false
     }
 
     /// A connection of a node.
     private struct Connection {
         let node: Int32
-        var server: Int32 = -1
         /// Whether a fault has struck the connection. Its data may be lost then, so it is closed when the fault ends.
         var isStruck = false
         /// The number of the last fault that was only for some nodes, and whether it concerns this connection.
         var concern: (count: Int, isConcerned: Bool)?
     }
 
+    /// Marks the link's own connections, which the firewall does not redirect.
+    private static let mark: Int32 = 0x6b62
+
     let port = FreePort.next()
     private let target: Int
+    private let space: NetworkNamespace?
     private let state = Mutex(State())
 
-    /// - Parameter target: the server's port on this machine.
-    init(to target: Int) throws {
+    /// A link from ``port`` to another port of 127.0.0.1.
+    convenience init(to target: Int) throws { try self.init(target, nil) }
+
+    /// A link for all new connections from a machine to one port of any address. The machine's firewall redirects them to the link, which connects
+    /// to their original destination.
+    convenience init(in space: NetworkNamespace, toPort target: Int) async throws {
+        try self.init(target, space)
+        try await space.run(
+            "iptables -t nat -A OUTPUT -p tcp --dport \(target) -m mark ! --mark \(Self.mark) -j REDIRECT --to-ports \(port)")
+    }
+
+    private init(_ target: Int, _ space: NetworkNamespace?) throws {
         self.target = target
-        guard let first = Self.listen(on: port) else { throw CommandFailed(description: "a link cannot listen on port \(port)") }
+        self.space = space
+        guard let first = Self.listen(on: port, in: space) else { throw CommandFailed(description: "a link cannot listen on port \(port)") }
         Thread.detachNewThread { [weak self, port] in
             var listener: Int32? = first
             while let state = self?.state.withLock({ $0 }), !state.isStopped {
@@ -51,7 +66,7 @@ final class ServerLink: Sendable {
                 } else if let listener {
                     self?.acceptNext(listener)
                 } else {
-                    listener = Self.listen(on: port)
+                    listener = Self.listen(on: port, in: space)
                 }
             }
             if let listener { close(listener) }
@@ -60,21 +75,25 @@ final class ServerLink: Sendable {
 
     deinit { stop() }
 
+    /// Ends it and all its connections.
     func stop() { state.withLock { $0.isStopped = true } }
 
     /// Interrupts the link until ``repair()``.
     ///
-    /// - Parameter nodes: those that lose the server; nil for all.
+    /// - Parameter nodes: those that lose the server; nil for all. Only a link on 127.0.0.1 can tell nodes apart.
     func cut(_ fault: Fault = .silence, from nodes: [NodeProcess]? = nil) {
         state.withLock { ($0.fault, $0.processes, $0.count) = (fault, nodes.map { Set($0.compactMap(\.pid)) }, $0.count + 1) }
     }
 
     func repair() { state.withLock { $0.fault = nil } }
 
+    /// Sets the delay, in each direction, of all bytes that are sent from now on.
+    func setDelay(_ delay: Duration) { state.withLock { $0.delay = delay } }
+
     // MARK: - Connections
 
-    private static func listen(on port: Int) -> Int32? {
-        let listener = socket(AF_INET, tcpSocket, 0)
+    private static func listen(on port: Int, in space: NetworkNamespace?) -> Int32? {
+        guard let listener = newSocket(in: space) else { return nil }
         var address = SocketAddress(INADDR_LOOPBACK, UInt16(port))
         var isOn: Int32 = 1
         setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
@@ -85,38 +104,46 @@ final class ServerLink: Sendable {
         return listener
     }
 
+    private static func newSocket(in space: NetworkNamespace?) -> Int32? {
+        guard let space else { return socket(AF_INET, tcpSocket, 0) }
+        return try? space.inside { socket(AF_INET, tcpSocket, 0) }
+    }
+
     private func acceptNext(_ listener: Int32) {
-        guard Self.canRead([listener]) != [] else { return }
+        var waiting = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
+        guard poll(&waiting, 1, 50) == 1 else { return }
         let node = accept(listener, nil, nil)
         guard node >= 0 else { return }
         Thread.detachNewThread { [self] in
-            var connection = Connection(node: node)
-            serve(&connection)
+            serve(node)
             close(node)
-            if connection.server >= 0 { close(connection.server) }
         }
     }
 
     /// Passes bytes on until one side closes the connection, or until a fault that has struck it is over.
-    private func serve(_ connection: inout Connection) {
-        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+    private func serve(_ node: Int32) {
+        var connection = Connection(node: node)
+        guard waitToPass(&connection), let server = connect(for: node) else { return }
+        defer { close(server) }
+        var bytes = DelayedConnection(client: node, server: server)
+        // A fault that begins during the wait for bytes must also stop these bytes. So there is a check before each step.
+        while waitToPass(&connection) {
+            let delay = UInt64(state.withLock { $0.delay } / .microseconds(1))
+            guard bytes.receive(delay: delay, isDeaf: connection.isStruck), waitToPass(&connection),
+                bytes.deliver(isDeaf: connection.isStruck)
+            else { return }
+        }
+    }
+
+    /// Waits while the connection is silent. If it is struck and bytes may pass, its fault is deafness.
+    ///
+    /// - Returns: false if it must be closed.
+    private func waitToPass(_ connection: inout Connection) -> Bool {
         while true {
             let fault = fault(for: &connection)
-            if isOver(connection, fault) { return }
-            if fault == .silence {
-                usleep(10_000)
-                continue
-            }
-            guard connect(&connection) else { return }
-            for source in Self.canRead(fault == .deafness ? [connection.server] : [connection.node, connection.server]) {
-                let count = recv(source, &buffer, buffer.count, 0)
-                guard count > 0 else { return }
-                // A fault that has begun in the meantime must also stop these bytes.
-                let fault = self.fault(for: &connection)
-                if isOver(connection, fault) { return }
-                if fault == .silence || fault == .deafness && source == connection.node { break }
-                guard Self.send(buffer[..<count], to: source == connection.node ? connection.server : connection.node) else { return }
-            }
+            if state.withLock({ $0.isStopped }) || fault == .refusal || fault == nil && connection.isStruck { return false }
+            guard fault == .silence else { return true }
+            usleep(10_000)
         }
     }
 
@@ -136,48 +163,26 @@ final class ServerLink: Sendable {
         return fault
     }
 
-    private func isOver(_ connection: Connection, _ fault: Fault?) -> Bool {
-        state.withLock { $0.isStopped } || fault == .refusal || fault == nil && connection.isStruck
-    }
-
-    private func connect(_ connection: inout Connection) -> Bool {
-        guard connection.server < 0 else { return true }
-        connection.server = socket(AF_INET, tcpSocket, 0)
-        var address = SocketAddress(INADDR_LOOPBACK, UInt16(target))
-        guard address.with({ Glibc.connect(connection.server, $0, $1) }) == 0 else { return false }
-        for socket in [connection.node, connection.server] {
-            var isOn: Int32 = 1
-            setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &isOn, socklen_t(MemoryLayout<Int32>.size))
+    /// Connects to the destination of a node's connection.
+    private func connect(for node: Int32) -> Int32? {
+        let destination = space == nil ? SocketAddress(INADDR_LOOPBACK, UInt16(target)) : SocketAddress(originalTargetOf: node)
+        guard var address = destination, let server = Self.newSocket(in: space) else { return nil }
+        if space != nil {
+            var mark = Self.mark
+            var limit = timeval(tv_sec: 1, tv_usec: 0)
+            setsockopt(server, SOL_SOCKET, SO_MARK, &mark, socklen_t(MemoryLayout<Int32>.size))
+            setsockopt(server, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         }
-        return true
-    }
-
-    private static func send(_ bytes: ArraySlice<UInt8>, to socket: Int32) -> Bool {
-        var rest = bytes
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
-            guard count > 0 else { return false }
-            rest = rest.dropFirst(count)
+        guard address.with({ Glibc.connect(server, $0, $1) }) == 0 else {
+            close(server)
+            return nil
         }
-        return true
-    }
-
-    /// Waits up to 50 ms, and returns the sockets that have data to read or have been closed.
-    private static func canRead(_ sockets: [Int32]) -> [Int32] {
-        var waiting = sockets.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-        guard poll(&waiting, nfds_t(waiting.count), 50) > 0 else { return [] }
-        return waiting.filter { $0.revents != 0 }.map(\.fd)
+        return server
     }
 
     /// The inode of the socket at the other end of a connection; nil if that end is closed.
     private func inode(ofOtherEndOf socket: Int32) -> UInt64? {
-        var address = sockaddr_in()
-        var size = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let isKnown = withUnsafeMutablePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getpeername(socket, $0, &size) == 0 }
-        }
-        guard isKnown else { return nil }
-        let end = UInt16(bigEndian: address.sin_port)
+        guard let end = SocketAddress(peerOf: socket)?.port else { return nil }
         for _ in 0..<20 {
             if let entry = try? SocketTable().entries.first(where: { $0.localPort == end && Int($0.remotePort) == port }) {
                 return entry.inode

@@ -5,30 +5,29 @@ import Glibc
 final class NamespaceClient {
     private let space: NetworkNamespace
     private let port: UInt16
+    private let seconds: Int
     private var connection: Int32?
 
-    init(in space: NetworkNamespace, port: UInt16) {
+    /// - Parameter seconds: how long it waits for the server each time.
+    init(in space: NetworkNamespace, port: Int, withinSeconds seconds: Int = 10) {
         self.space = space
-        self.port = port
+        self.port = UInt16(port)
+        self.seconds = seconds
     }
 
     deinit { disconnect() }
 
-    func get(_ path: String) throws -> (status: Int, body: Data) {
-        try ask("GET \(path) HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
-    }
-
-    func post(_ path: String, _ body: String = "{}") throws -> (status: Int, body: Data) {
-        try ask(
-            "POST \(path) HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
-        )
+    /// - Parameter body: JSON.
+    func request(_ method: String, _ path: String, _ body: String? = nil) throws -> (status: Int, body: Data) {
+        let fields = body.map { "Content-Type: application/json\r\nContent-Length: \($0.utf8.count)\r\n" } ?? ""
+        return try ask("\(method) \(path) HTTP/1.1\r\nHost: 127.0.0.1\r\n\(fields)\r\n\(body ?? "")")
     }
 
     private func ask(_ request: String) throws -> (status: Int, body: Data) {
         do {
             let socket = try connection ?? connect()
             let sent = Array(request.utf8).withUnsafeBytes { Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
-            guard sent == request.utf8.count else { throw NamespaceClientError("cannot send") }
+            guard sent == request.utf8.count else { throw CommandFailed(description: "the HTTP client cannot send") }
             return try answer(on: socket)
         } catch {
             disconnect()
@@ -39,12 +38,14 @@ final class NamespaceClient {
     private func connect() throws -> Int32 {
         let descriptor = try space.inside { socket(AF_INET, tcpSocket, 0) }
         connection = descriptor
-        var limit = timeval(tv_sec: 10, tv_usec: 0)
+        var limit = timeval(tv_sec: seconds, tv_usec: 0)
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
             setsockopt(descriptor, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
         }
         var address = SocketAddress(INADDR_LOOPBACK, port)
-        guard address.with({ Glibc.connect(descriptor, $0, $1) }) == 0 else { throw NamespaceClientError("cannot connect") }
+        guard address.with({ Glibc.connect(descriptor, $0, $1) }) == 0 else {
+            throw CommandFailed(description: "the HTTP client cannot connect")
+        }
         return descriptor
     }
 
@@ -61,20 +62,16 @@ final class NamespaceClient {
                 let head = String(decoding: received[..<headEnd.lowerBound], as: UTF8.self).lowercased().components(separatedBy: "\r\n")
                 let length = head.first { $0.hasPrefix("content-length:") }.flatMap { Int($0.dropFirst(15).drop { $0 == " " }) }
                 let status = head.first.flatMap { Int($0.split(separator: " ").dropFirst().first ?? "") }
-                guard let length, let status else { throw NamespaceClientError("got an answer without status or length") }
+                guard let length, let status else {
+                    throw CommandFailed(description: "the HTTP client got an answer without status or length")
+                }
                 let body = received[headEnd.upperBound...]
                 if body.count >= length { return (status, Data(body)) }
             }
             var chunk = [UInt8](repeating: 0, count: 16 << 10)
             let count = recv(socket, &chunk, chunk.count, 0)
-            guard count > 0 else { throw NamespaceClientError("got no whole answer") }
+            guard count > 0 else { throw CommandFailed(description: "the HTTP client got no whole answer") }
             received.append(contentsOf: chunk[..<count])
         }
     }
-}
-
-struct NamespaceClientError: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) { self.description = description }
 }

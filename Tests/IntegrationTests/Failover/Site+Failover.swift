@@ -1,0 +1,185 @@
+import TestSupport
+import Testing
+
+/// Servers db1, db2, and so on, and three nodes that choose the primary among them.
+///
+/// After the start, the tests change data only on the primary, unless they test the consequences of other changes.
+extension Site {
+    /// The privileges that the manual asks for, and no others.
+    static let failoverGrants = """
+        GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN,
+        REPLICATION_SLAVE_ADMIN, SYSTEM_USER ON *.* TO kingbus;
+        GRANT SELECT ON performance_schema.* TO kingbus;
+        GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus
+        """
+    static let failoverAccount = MySQLServer.Account(name: "kingbus")
+
+    /// - Parameters:
+    ///   - release: of all servers; 8.0 or newer.
+    ///   - options: more options for each server.
+    ///   - firstOptions: more options for db1.
+    ///   - nodeFlags: more options for each node.
+    ///   - lastStep: the leader ends its process as soon as it has committed this step.
+    ///   - isRegistered: whether the servers are registered with the cluster. If not, db1 is its upstream, and the others are replicas.
+    static func forFailover(
+        count: Int = 2, release: MySQLRelease = .default, layout: Layout = .linked, options: [String] = [], firstOptions: [String] = [],
+        nodeFlags: [String] = [], lastStep: String? = nil, isRegistered: Bool = true
+    ) async throws -> Site {
+        let required = ["--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
+        let options = required + ["--binlog-row-metadata=FULL"] + options
+        let site = try await Site(
+            (1...count).map { ("db\($0)", $0 == 1 ? options + firstOptions : options) }, release: release, layout: layout,
+            as: failoverAccount,
+            flags: nodeFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep])
+        try await site.primary.execute(
+            """
+            CREATE USER \(site.account.name) IDENTIFIED BY '\(site.account.password)'; \(failoverGrants);
+            CREATE USER app IDENTIFIED BY ''; CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY, n INT); GRANT ALL ON safe.* TO app
+            """)
+        try await site.cluster.startAll()
+        for server in site.servers {
+            try await server.replicate(fromAnyOf: site.cluster.nodes, as: site.account, starts: false)
+            if server !== site.primary { try await server.execute("START REPLICA; SET GLOBAL super_read_only = ON") }
+        }
+        for replica in site.replicas { try await replica.waitToApply(try await site.primary.executedGTIDSet()) }
+        if isRegistered { try await site.register() }
+        return site
+    }
+
+    /// Four clients that write their numbers into `safe.t` at the primary.
+    ///
+    /// - Parameter balancer: the port of a load balancer that leads to the primary; nil for clients that ask the nodes.
+    func failoverClients(through balancer: Int? = nil) -> WritingClients {
+        // A client that asks the nodes soon gives up a primary that is cut off. A client of a load balancer notices that its server is lost only when
+        // the balancer closes the connection.
+        let writer = Writer(
+            target: balancer.map { .balancer($0) } ?? .primary, user: "app", timeout: .seconds(balancer == nil ? 1 : 60),
+            expects: { _ in true }, transaction: { "INSERT INTO safe.t VALUES (\($0), 0)" })
+        return WritingClients(of: self, Array(repeating: writer, count: 4))
+    }
+
+    /// Registers all servers, also if they are registered already. The cluster makes only three automatic changes of the primary within an hour, and
+    /// then needs this before the next one.
+    func register() async throws {
+        let registered = try? await currentPrimary()
+        let password = try folder.writePrivate(account.password, to: "password")
+        let order = [registered ?? "db1"] + names.filter { $0 != registered ?? "db1" }
+        if registered != nil { for name in order.reversed() { try await cluster.control("servers", "remove", name) } }
+        // A node gives the server only a short time to answer, so this tries again.
+        for name in order { try await insist("servers", "add", name, url(of: name, user: account.name), "--password-file", password) }
+        try await cluster.control("failover", "auto", "on")
+        try await cluster.waitForLeader().waitToReport("the promise") { $0.upstream.semiSync }
+        try await settleServers()
+    }
+
+    /// Runs kingbus-ctl until it succeeds. On a busy machine, leadership can move at any time.
+    @discardableResult
+    func insist(_ arguments: String..., until isWanted: (String) -> Bool = { _ in true }) async throws -> String {
+        try await waitFor("kingbus-ctl \(arguments.joined(separator: " "))", { try await cluster.control(arguments) }, until: isWanted)
+    }
+
+    /// Waits until a former primary needs a person before it can replicate again.
+    ///
+    /// - Parameter reason: a part of the reason.
+    func waitToHold(_ name: String, because reason: String) async throws {
+        let server = try await waitFor("\(name) to wait for a person", report) { $0[name]?.standing == "held" }[name]
+        #expect(server?.problems.contains { $0.contains(reason) } == true, "\(server?.problems ?? [])")
+    }
+
+    // MARK: - What can happen
+
+    /// Requests that this server becomes the primary, and waits until it is.
+    func change(to name: String) async throws {
+        try await eventually("\(name) to be the primary") {
+            if try await currentPrimary() == name { return true }
+            // On a busy machine, a server may lag. Then the cluster refuses the change or gives it up, so this tries again.
+            _ = try? await cluster.control("failover", "--to", name)
+            return false
+        }
+    }
+
+    /// Replaces the data of a server that waits for a person with a copy of another server's data, as the manual advises. The plugin `clone` must be
+    /// loaded.
+    func copyData(to name: String, from other: String) async throws {
+        let port = self[other].port
+        // The server shuts down at the end.
+        _ = try? await self[name].execute(
+            """
+            SET GLOBAL super_read_only = OFF; SET GLOBAL clone_valid_donor_list = '127.0.0.1:\(port)';
+            CLONE INSTANCE FROM root@'127.0.0.1':\(port) IDENTIFIED BY ''
+            """)
+        await self[name].kill()
+        try await self[name].start()
+        try await cluster.control("servers", "rejoin", name)
+    }
+
+    /// Kills the leader while it undoes the transactions that only a former primary has, and starts it again.
+    func interruptUndoing(at former: String) async throws {
+        try await eventually("the undoing to begin, or to end") {
+            if try await report()[former]?.standing == "member" { return true }
+            return try await !self[former].query("SHOW DATABASES LIKE 'kingbus%'").isEmpty
+        }
+        try await cluster.killLeader()
+        try await restartNodes()
+    }
+
+    // MARK: - What must hold
+
+    /// Cuts some nodes off from the primary. Expects that it remains the primary, and that its clients can continue.
+    ///
+    /// - Returns: the time until a node that reaches the primary leads, and a client's next commit is reported.
+    func expectPrimaryToStay(despite fault: Link.Fault, for nodes: [NodeProcess], _ clients: WritingClients) async throws -> Duration {
+        let primary = try await settleServers()
+        let epoch = try await report().primary.epoch
+        let others = Set(cluster.nodes.map(\.name)).subtracting(nodes.map(\.name))
+        // Each node has one connection that checks the server, and one that is ready to read its binlog. The leader has one more, which reads it.
+        let connections = 2 * cluster.nodes.count + 1
+        try await eventually("\(connections) connections of the nodes") {
+            let user = account.name
+            return try await self[primary].value("SELECT COUNT(*) FROM information_schema.processlist WHERE user = '\(user)'")
+                == "\(connections)"
+        }
+        let begin = ContinuousClock.now
+        link(to: primary).cut(fault, from: nodes)
+        do {
+            try await eventually("only \(others.sorted()) to reach the primary") {
+                Set(try await report()[primary]?.reachedBy ?? []) == others
+            }
+            try await eventually("one of \(others.sorted()) to lead") { others.contains(await cluster.leader() ?? "") }
+            try await clients.nextCommit(after: .now)
+        } catch { throw CommandFailed(description: "\(error); \(cluster.logs)") }
+        let wait = begin.duration(to: .now)
+        #expect(try await report().primary.epoch == epoch)
+        link(to: primary).repair()
+        try await eventually("all nodes to reach the primary") { try await report()[primary]?.reachedBy.count == cluster.nodes.count }
+        return wait
+    }
+
+    /// Expects that every server has each commit that was reported to a client, and that all servers have the same data.
+    func expectAll(_ clients: WritingClients) async throws {
+        try await expectEqualServers()
+        #expect(clients.reported.count > 0)
+        for server in servers {
+            #expect(try await clients.missing(in: "safe.t", at: server) == [], "\(server.name) lacks commits that a client was told about")
+        }
+    }
+
+    /// Expects that all servers replicate, and have the same rows and the same prepared transactions.
+    func expectEqualServers() async throws {
+        let primary = self[try await settleServers()]
+        let executed = try await primary.executedGTIDSet()
+        let checksums = try await primary.tableChecksums("safe")
+        for server in servers {
+            try await server.waitToApply(executed)
+            #expect(try await server.executedGTIDSet() == executed, "\(server.name)")
+            #expect(try await server.tableChecksums("safe") == checksums, "\(server.name)")
+            #expect(try await server.preparedXA() == primary.preparedXA(), "\(server.name)")
+            #expect(try await server.query("SHOW DATABASES LIKE 'kingbus%'").isEmpty, "\(server.name)")
+        }
+    }
+}
+
+extension MySQLServer {
+    /// The names of the prepared XA transactions, sorted.
+    func preparedXA() async throws -> [String] { try await query("XA RECOVER").compactMap(\.last).sorted() }
+}

@@ -1,0 +1,22 @@
+/// How one client writes. It sends each transaction in a new session.
+struct Writer: Sendable {
+    enum Target: Equatable {
+        case server(String)
+        /// The server that the nodes report as the primary.
+        case primary
+        /// The port of a load balancer on 127.0.0.1.
+        case balancer(Int)
+    }
+
+    var target: Target
+    /// One without a password.
+    var user = "root"
+    /// How long it waits for an answer.
+    var timeout = Duration.seconds(120)
+    /// Between two transactions.
+    var pause = Duration.zero
+    /// Whether the test expects an error. Any other error is recorded as an issue, and ends this client.
+    var expects: @Sendable (any Error) -> Bool = { _ in false }
+    /// The statements of the transaction with this number. The numbers begin with 1, and no two transactions have the same one.
+    var transaction: @Sendable (Int) -> String
+}

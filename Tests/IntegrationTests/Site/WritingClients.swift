@@ -1,0 +1,193 @@
+import Synchronization
+import TestSupport
+import Testing
+
+/// Clients that send numbered transactions, and record each commit that is reported to them. A transaction that fails, or has no answer in time, was
+/// not reported.
+///
+///     let clients = WritingClients(of: site, [Writer(target: .primary) { "INSERT INTO safe.t VALUES (\($0))" }])
+///     try await clients.write { try await clients.nextCommit(after: .now) }
+final class WritingClients: Sendable {
+    struct Commit {
+        let server: String
+        let sent: ContinuousClock.Instant
+        let reported: ContinuousClock.Instant
+        /// The first value that its statements have returned.
+        let value: String?
+    }
+
+    private struct State {
+        var lastNumber = 0
+        /// In the order in which they were reported.
+        var commits: [Commit] = []
+        var reported: [Int: String] = [:]
+        /// The transactions without an answer, by number. The server behind a load balancer is not known.
+        var waiting: [Int: (server: String?, sent: ContinuousClock.Instant)] = [:]
+        var refusals = 0
+        var primary: String?
+    }
+
+    private final class Period: Sendable {
+        let isOver = Atomic(false)
+    }
+
+    /// The pause between two requests for the name of the primary. It adds to each measured time, but a shorter one needs more processor time.
+    private static let primaryPause = Duration.milliseconds(isLongRun ? 50 : 200)
+    private static let retryPause = Duration.milliseconds(50)
+
+    private let site: Site
+    private let writers: [Writer]
+    private let state = Mutex(State())
+
+    init(of site: Site, _ writers: [Writer]) {
+        self.site = site
+        self.writers = writers
+    }
+
+    // MARK: - Writing
+
+    /// Lets each client send one transaction after the other while `body` runs, and waits for the end of their last ones.
+    ///
+    /// - Parameter others: clients that write instead of the usual ones. A call inside `body` adds them to those that write already.
+    @discardableResult
+    func write<Value>(with others: [Writer]? = nil, during body: () async throws -> Value) async throws -> Value {
+        let (writers, period) = (others ?? writers, Period())
+        return try await withThrowingTaskGroup(of: Void.self) { group in
+            if writers.contains(where: { $0.target == .primary }) { group.addTask { await self.followPrimary(in: period) } }
+            for writer in writers { group.addTask { await self.write(as: writer, in: period) } }
+            let result: Result<Value, any Error>
+            do { result = .success(try await body()) } catch { result = .failure(error) }
+            period.isOver.store(true, ordering: .relaxed)
+            try await group.waitForAll()
+            return try result.get()
+        }
+    }
+
+    /// Sends one transaction as the first client does, but to this server, and does not wait for the answer.
+    ///
+    /// - Parameter transaction: replaces that of the client.
+    func send(to name: String, _ transaction: (@Sendable (Int) -> String)? = nil) {
+        var writer = writers[0]
+        if let transaction { writer.transaction = transaction }
+        let number = begin(at: name)
+        Task { [writer] in _ = await commit(number, at: name, as: writer) }
+    }
+
+    private func followPrimary(in period: Period) async {
+        while !period.isOver.load(ordering: .relaxed) {
+            if let primary = try? await site.currentPrimary() { state.withLock { $0.primary = primary } }
+            try? await Task.sleep(for: Self.primaryPause)
+        }
+    }
+
+    private func write(as writer: Writer, in period: Period) async {
+        while !period.isOver.load(ordering: .relaxed) {
+            let server: String? =
+                switch writer.target {
+                case .server(let name): name
+                case .primary: state.withLock { $0.primary }
+                case .balancer: nil
+                }
+            var pause = writer.pause
+            if writer.target == .primary, server == nil {
+                pause = Self.retryPause
+            } else if let error = await commit(begin(at: server), at: server, as: writer) {
+                guard writer.expects(error) else {
+                    Issue.record(error, "a client's transaction has failed")
+                    return
+                }
+                pause = Self.retryPause
+            }
+            if pause > .zero { try? await Task.sleep(for: pause) }
+        }
+    }
+
+    /// - Returns: the number of the transaction.
+    private func begin(at server: String?) -> Int {
+        state.withLock { state in
+            state.lastNumber += 1
+            state.waiting[state.lastNumber] = (server, .now)
+            return state.lastNumber
+        }
+    }
+
+    /// - Returns: the error, if the commit was not reported.
+    private func commit(_ number: Int, at name: String?, as writer: Writer) async -> (any Error)? {
+        do {
+            let (server, value) = try await run(writer.transaction(number), at: name, as: writer)
+            state.withLock { state in
+                guard let sent = state.waiting.removeValue(forKey: number)?.sent else { return }
+                state.commits.append(Commit(server: server, sent: sent, reported: .now, value: value))
+                state.reported[number] = server
+            }
+            return nil
+        } catch {
+            state.withLock { state in
+                state.waiting[number] = nil
+                if "\(error)".contains("Too many connections") { state.refusals += 1 }
+            }
+            return error
+        }
+    }
+
+    private func run(_ sql: String, at name: String?, as writer: Writer) async throws -> (server: String, value: String?) {
+        if let name { return (name, try await site.query(sql, at: name, as: writer.user, within: writer.timeout).first?.first) }
+        guard case .balancer(let port) = writer.target else { preconditionFailure("a client needs a server or a load balancer") }
+        let rows = try await MySQLServer.run("SELECT @@port; \(sql)", as: writer.user, at: port, within: writer.timeout)
+        guard let server = site.servers.first(where: { "\($0.port)" == rows.first?.first }) else {
+            throw CommandFailed(description: "the load balancer leads to an unknown server")
+        }
+        return (server.name, rows.dropFirst().first?.first)
+    }
+
+    // MARK: - What was reported
+
+    /// The server that has reported each commit, by the number of its transaction.
+    var reported: [Int: String] { state.withLock { $0.reported } }
+
+    /// How often a server had no connection left for a client.
+    var refusals: Int { state.withLock { $0.refusals } }
+
+    /// When the transactions were sent that have no answer from this server yet.
+    func waiting(at name: String) -> [ContinuousClock.Instant] {
+        state.withLock { $0.waiting.values.filter { $0.server == name }.map(\.sent) }
+    }
+
+    /// The reported commits that were sent after a time, in the order of their reports.
+    func commits(after time: ContinuousClock.Instant) -> [Commit] {
+        state.withLock { state in
+            let first = state.commits.lastIndex { $0.reported <= time }.map { $0 + 1 } ?? 0
+            return state.commits[first...].filter { $0.sent > time }
+        }
+    }
+
+    /// Waits until a commit that was sent after `time` is reported.
+    ///
+    /// - Parameter former: a server whose commits do not count.
+    func firstCommit(after time: ContinuousClock.Instant, notAt former: String? = nil) async throws -> Commit {
+        var first: Commit?
+        try await eventually("a commit" + (former.map { " at another server than \($0)" } ?? "")) {
+            first = commits(after: time).first { $0.server != former }
+            return first != nil
+        }
+        return try #require(first)
+    }
+
+    /// Waits for ``firstCommit(after:notAt:)``, and returns how long after `time` it was reported.
+    @discardableResult
+    func nextCommit(after time: ContinuousClock.Instant, notAt former: String? = nil) async throws -> Duration {
+        try await firstCommit(after: time, notAt: former).reported - time
+    }
+
+    /// Waits until this many more commits are reported.
+    func waitForCommits(_ count: Int) async throws {
+        let wanted = reported.count + count
+        try await eventually("\(count) more commits") { reported.count >= wanted }
+    }
+
+    /// The numbers of the reported commits that a server does not have as `id` in a table.
+    func missing(in table: String, at server: MySQLServer) async throws -> Set<Int> {
+        let numbers = Set(reported.keys)
+        return numbers.subtracting(try await server.query("SELECT id FROM \(table)").compactMap { Int($0[0]) })
+    }
+}
