@@ -162,6 +162,26 @@ let package = Package(
                 logging, nioCore, nioHTTP1, nioSSL, lifecycle,
             ],
             resources: pageFiles.map { .embedInCode("Page/\($0)") }),
+        // The connections, files, memory and disk space that a node may use.
+        module(
+            "NodeResources",
+            ["CMalloc", "ClusterAPI", "LogFormat", "LogStore", "NodeAdmin", "NodeBase", "NodePeers", "NodeServing", logging, nioCore]),
+        // The members' reports, the views of the cluster and its servers, alerts and metrics.
+        module(
+            "NodeStatus",
+            [
+                "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive", "NodeBase",
+                "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeUpstream", "ObjectStore", "Raft",
+                nioCore,
+            ]),
+        // The operations of the HTTP API, with one type for each group of routes, and the purge of the log.
+        module(
+            "NodeOperations",
+            [
+                "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive",
+                "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeStatus", "NodeUpstream",
+                "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
+            ]),
 
         // MARK: - Programs
 
@@ -169,10 +189,10 @@ let package = Package(
         program(
             "kingbus-node",
             [
-                "Archive", "CLibcrypto", "CMalloc", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network",
-                "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeServing", "NodeUpstream",
-                "ObjectStore", "Raft", "Terminal", "ToolArguments", argumentParser, logging, nioCore, nioPosix, nioSSL, lifecycle,
-                unixSignals, yams,
+                "Archive", "CLibcrypto", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network",
+                "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources",
+                "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", argumentParser, logging,
+                nioCore, nioPosix, nioSSL, lifecycle, unixSignals, yams,
             ]),
         // Shows and administers a cluster.
         program(
@@ -219,16 +239,16 @@ let package = Package(
             "NodeTests",
             [
                 "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeAdmin",
-                "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeServing", "NodeUpstream", "ObjectStore",
-                "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird, hummingbirdTesting, logging, nioCore,
-                nioEmbedded, nioPosix, nioSSL, lifecycle, yams,
+                "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeServing",
+                "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird,
+                hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle, yams,
             ]),
         // Whole clusters on simulated disks, networks and clocks.
         tests(
             "SimulationTests",
             [
                 "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase", "NodeConsensus",
-                "NodeFailover", "NodePeers", "NodeUpstream", "ObjectStore", "Raft", "TestSupport", "kingbus-node", logging, nioCore,
+                "NodeFailover", "NodePeers", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "TestSupport", logging, nioCore,
                 nioEmbedded,
             ]),
         // kingbus-ctl, with scripted answers.

@@ -34,7 +34,7 @@ package struct AdminAnswer: Hashable, Sendable {
         AdminAnswer(status: status, contentType: contentType, body: ByteBuffer(string: text))
     }
 
-    package static func error(_ error: AdminError) -> AdminAnswer {
+    static func error(_ error: AdminError) -> AdminAnswer {
         let body = ErrorAnswer(code: error.code, message: error.message, hint: error.hint)
         do {
             return try .json(body, status: error.status, headers: error.headers)

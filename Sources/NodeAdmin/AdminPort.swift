@@ -5,7 +5,7 @@ import ServiceLifecycle
 ///
 ///     let port = try await AdminPort.open(AdminServer(listen: address, logger: logger))
 ///     // Now make the node.
-///     port.server.serve(backend)
+///     port.server.serve(routes)
 ///     try await ServiceGroup(services: [port], logger: logger).run()
 package struct AdminPort: Service {
     package let server: AdminServer

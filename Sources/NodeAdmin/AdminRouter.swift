@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import HTTPTypes
 import Hummingbird
 import NodeBase
@@ -7,15 +8,15 @@ import NodeBase
 package enum AdminRouter {
     private static let methods: [HTTPRequest.Method] = [.get, .head, .post, .put, .patch, .delete, .options, .trace, .connect]
 
-    static func responder(backend: any AdminBackend, access: AccessMiddleware) -> some HTTPResponder<AdminContext> {
+    static func responder(_ table: AdminRoutes, access: AccessMiddleware) -> some HTTPResponder<AdminContext> {
         let router = Router(context: AdminContext.self, options: .autoGenerateHeadEndpoints)
         router.add(middleware: ErrorMiddleware())
         router.add(middleware: access)
-        for (path, routes) in Dictionary(grouping: AdminRoutes.all(backend), by: \.path) {
+        for (path, routes) in Dictionary(grouping: table.all, by: \.path) {
             let path = RouterPath(path)
             for route in routes {
                 router.on(path, method: route.method) { request, context in
-                    Response(try await respond(to: request, context, by: route, backend))
+                    Response(try await respond(to: request, context, by: route, table.leader))
                 }
             }
             var allowed = routes.map(\.method).sorted { $0.rawValue < $1.rawValue }
@@ -28,13 +29,13 @@ package enum AdminRouter {
     }
 
     private static func respond(
-        to request: Request, _ context: AdminContext, by route: AdminRoute, _ backend: any AdminBackend
+        to request: Request, _ context: AdminContext, by route: AdminRoute, _ leader: any LeaderBackend
     ) async throws(AdminError) -> AdminAnswer {
         let path = request.uri.path
         guard let parameters = AdminPath(route.path).parameters(in: path) else { throw .notFound }
         guard route.method != .get else {
             var answer = try await route.respond(AdminRequest(parameters: parameters, query: try route.readQuery(request.uri)))
-            if !backend.hasLeader, let name = HTTPField.Name(AdminClient.noLeaderHeader) { answer.headers[name] = "1" }
+            if !leader.hasLeader, let name = HTTPField.Name(AdminClient.noLeaderHeader) { answer.headers[name] = "1" }
             return answer
         }
         guard path.utf8.count <= AdminLimits.maxPathBytes else {
@@ -43,19 +44,32 @@ package enum AdminRouter {
         let body = try await JSONBody.collect(from: request)
         let origin = ChangeOrigin(request, context)
         let change = ForwardedChange(method: route.method, path: path, body: body, origin: origin)
-        if let answer = try await backend.forward(change) { return answer }
+        if let answer = try await leader.forward(change) { return answer }
         return try await origin.perform { () async throws(AdminError) in
             try await route.respond(AdminRequest(parameters: parameters, body: body))
         }
     }
 
+    /// Answers the bytes of a ``ForwardedChange`` with those of a ``ForwardedAnswer``.
+    package static func answer(_ request: [UInt8], by routes: AdminRoutes) async -> [UInt8] {
+        let answer: AdminAnswer
+        do throws(CodecError) {
+            answer = await perform(try ForwardedChange(decoding: request), by: routes)
+        } catch {
+            answer = .error(
+                .badRequest("a node's request cannot be read: \(error.reason)", hint: "run the same release of kingbus-node on all members")
+            )
+        }
+        return ForwardedAnswer.encode(answer)
+    }
+
     /// Carries out a change that another node has passed on. That node has checked the token. The change is not passed on again.
     ///
     /// A node of an older release does not say where the change comes from.
-    package static func perform(_ change: ForwardedChange, backend: any AdminBackend) async -> AdminAnswer {
+    static func perform(_ change: ForwardedChange, by routes: AdminRoutes) async -> AdminAnswer {
         do throws(AdminError) {
             guard change.body.readableBytes <= AdminLimits.maxBodyBytes else { throw JSONBody.tooLarge }
-            for route in AdminRoutes.all(backend) where route.method == change.method && route.method != .get {
+            for route in routes.all where route.method == change.method && route.method != .get {
                 guard let parameters = AdminPath(route.path).parameters(in: change.path) else { continue }
                 let origin = change.origin ?? ChangeOrigin(request: "\(change.method.rawValue) \(change.path)")
                 return try await origin.perform { () async throws(AdminError) in

@@ -2,8 +2,16 @@ import ClusterAPI
 import HTTPTypes
 
 /// The copy of the log in S3 or in a folder.
+package protocol ArchiveBackend: Sendable {
+    func archiveAnswer() async -> ArchiveAnswer
+    func setArchive(_ change: ArchiveChange) async throws(AdminError) -> ArchiveAnswer
+    func turnArchiveOff() async throws(AdminError) -> ArchiveAnswer
+    func resumeArchive(_ resumption: ArchiveResumption) async throws(AdminError) -> ArchiveAnswer
+    func purgeArchive(_ request: ArchivePurgeRequest) async throws(AdminError) -> PurgeAnswer
+}
+
 extension AdminRoutes {
-    static func archive(_ node: any AdminBackend) -> [AdminRoute] {
+    static func archive(_ node: any ArchiveBackend) -> [AdminRoute] {
         [
             .read("/v1/archive", "The archive's settings, what it has, and which nodes reach the store.", node.archiveAnswer),
             .change(.put, "/v1/archive", "Begins an archive, or changes the settings that are named.", body: node.setArchive),

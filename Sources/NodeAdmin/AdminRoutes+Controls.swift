@@ -2,8 +2,17 @@ import ClusterAPI
 import HTTPTypes
 
 /// What a person decides about failovers, and what has happened.
+package protocol ControlsBackend: Sendable {
+    func failoverSettingsAnswer() async -> FailoverSettingsAnswer
+    func setFailoverSettings(_ change: FailoverSettingsChange) async throws(AdminError) -> FailoverSettingsAnswer
+    func maintenanceAnswer() async -> MaintenanceListAnswer
+    func beginMaintenance(_ request: MaintenanceRequest) async throws(AdminError) -> MaintenanceListAnswer
+    func endMaintenance(_ end: MaintenanceEnd) async throws(AdminError) -> MaintenanceListAnswer
+    func historyAnswer() async -> HistoryAnswer
+}
+
 extension AdminRoutes {
-    static func controls(_ node: any AdminBackend) -> [AdminRoute] {
+    static func controls(_ node: any ControlsBackend) -> [AdminRoute] {
         [
             .read("/v1/failover/settings", "When a primary is replaced automatically.", node.failoverSettingsAnswer),
             .change(.put, "/v1/failover/settings", "Changes the settings of failover that are named.", body: node.setFailoverSettings),

@@ -39,7 +39,7 @@ package enum AdminLimits {
 /// The node's HTTP API as a service.
 ///
 /// ```swift
-/// let admin = AdminServer(listen: configuration.adminListen, tokens: tokens, tls: nil, backend: backend, logger: logger)
+/// let admin = AdminServer(listen: configuration.adminListen, tokens: tokens, tls: nil, routes: routes, logger: logger)
 /// try await ServiceGroup(services: [admin], logger: logger).run()
 /// ```
 ///
@@ -52,18 +52,18 @@ package struct AdminServer: Service {
     package let tokens: Reloadable<AdminTokens>
     /// Nil means plain HTTP. If it is replaced later, new connections get the new certificate and key.
     package let certificate: Reloadable<TLSConfiguration?>
-    /// What the node is doing until there is a backend.
+    /// What the node is doing until there are routes.
     let phase: Reloadable<StartPhase>
     let logger: Logger
     /// Called once, with the address that the server listens on.
     var onListening: @Sendable (HostPort) async -> Void
     private let connections: ConnectionBudget
     private let access: AccessMiddleware
-    /// The node's operations; nil until there is a backend.
+    /// The node's operations; nil until there are routes.
     private let operations: Reloadable<(any HTTPResponder<AdminContext>)?>
 
     package init(
-        listen: HostPort, tokens: AdminTokens = AdminTokens(), tls: TLSConfiguration? = nil, backend: (any AdminBackend)? = nil,
+        listen: HostPort, tokens: AdminTokens = AdminTokens(), tls: TLSConfiguration? = nil, routes: AdminRoutes? = nil,
         phase: Reloadable<StartPhase> = Reloadable(.opening), connections: ConnectionBudget = AdminLimits.budget(), logger: Logger,
         onListening: @escaping @Sendable (HostPort) async -> Void = { _ in }
     ) {
@@ -76,11 +76,11 @@ package struct AdminServer: Service {
         self.connections = connections
         access = AccessMiddleware(tokens: self.tokens, listen: listen, connections: connections, logger: logger)
         operations = Reloadable(nil)
-        if let backend { serve(backend) }
+        if let routes { serve(routes) }
     }
 
     /// From now on, the node answers.
-    package func serve(_ backend: any AdminBackend) { operations.set(AdminRouter.responder(backend: backend, access: access)) }
+    package func serve(_ routes: AdminRoutes) { operations.set(AdminRouter.responder(routes, access: access)) }
 
     /// Serves until the service group shuts down gracefully. Requests that have begun are still answered.
     ///

@@ -27,7 +27,7 @@ package struct ForwardedChange: Hashable, Sendable {
     }
 
     /// - Throws: if the bytes are not a change.
-    package init(decoding bytes: [UInt8]) throws(CodecError) {
+    init(decoding bytes: [UInt8]) throws(CodecError) {
         let (line, body) = try FramedText.split(bytes, maxLineBytes: Self.maxLineBytes)
         let words = line.split(separator: " ", omittingEmptySubsequences: false)
         guard words.count == 3 || words.count == 4, words[0] == Self.verb, let method = HTTPRequest.Method(String(words[1])),
@@ -51,7 +51,7 @@ package struct ForwardedChange: Hashable, Sendable {
 package enum ForwardedAnswer {
     private static let maxLineBytes = 16
 
-    package static func encode(_ answer: AdminAnswer) -> [UInt8] { FramedText.joined("\(answer.status.code)", answer.body) }
+    static func encode(_ answer: AdminAnswer) -> [UInt8] { FramedText.joined("\(answer.status.code)", answer.body) }
 
     /// - Throws: if the bytes are not an answer.
     package static func decode(_ bytes: [UInt8]) throws(CodecError) -> AdminAnswer {

@@ -10,8 +10,8 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeBase
+@testable import NodeOperations
 @testable import NodeServing
-@testable import kingbus_node
 
 /// The limits of a node. Other limits are tested with the code that they belong to.
 @Suite struct LimitTests {
@@ -27,7 +27,6 @@ import Testing
         let session = "NodeServing/SQL/SessionVariables"
         let prepared = "NodeServing/SQL/PreparedStatements"
         let http = "NodeAdmin/AdminServer"
-        let operations = "kingbus-node/Node/Operations"
         let failover = "LogFormat/ClusterState/FailoverSettings"
         return [
             "connections to a node's MySQL port": ["NodeServing/Connection/ServingBudget maxConnections"],
@@ -67,20 +66,22 @@ import Testing
             "path and headers of an HTTP request": ["\(http) maxHeadBytes", "\(http) maxHeaders"],
             "path of a change": ["\(http) maxPathBytes"],
             "body of an HTTP request, such as one with a GTID set": ["\(http) maxBodyBytes"],
-            "members of a cluster": ["kingbus-node/Configuration/InitialCluster maxMembers"],
-            "name of a node": ["\(operations)/Node+Members maxNameBytes"],
-            "users": ["\(operations)/Node+Users maxUsers"],
-            "consumers": ["\(operations)/Node+Consumers maxConsumers"],
-            "name of a user or consumer": ["\(operations)/Node+Users maxNameBytes"],
-            "time for which an old password works": ["\(operations)/Node+Users maxKeptSeconds"],
+            "members of a cluster": ["LogFormat/ClusterState/Membership maxMembers"],
+            "name of a node": ["NodeOperations/Members/MembersAPI maxNameBytes"],
+            "users": ["NodeOperations/Users/UsersAPI maxUsers"],
+            "consumers": ["NodeOperations/Retention/ConsumersAPI maxConsumers"],
+            "name of a user or consumer": ["NodeOperations/Users/UsersAPI maxNameBytes"],
+            "time for which an old password works": ["NodeOperations/Users/UsersAPI maxKeptSeconds"],
             "registered MySQL servers": ["\(failover) maxServers", "\(failover) maxNameBytes"],
             "zone of a server": ["\(failover) maxNameBytes"],
             "maintenance": ["LogFormat/ClusterState/FailoverPolicy maxSeconds", "LogFormat/ClusterState/FailoverPolicy maxReasonBytes"],
             "history": ["LogFormat/ClusterState/History maxEvents", "LogFormat/ClusterState/History maxBytes"],
-            "servers of `upstream set`": ["\(operations)/UpstreamReplacement maxServers"],
-            "URL of a MySQL server": ["\(operations)/UpstreamReplacement maxStoredBytes"],
-            "password of a MySQL server": ["\(operations)/UpstreamReplacement maxPasswordBytes", "Terminal/PasswordInput maxBytes"],
-            "size of a segment": ["kingbus-node/Configuration/NodeConfiguration minSegmentSize"],
+            "servers of `upstream set`": ["NodeOperations/Upstream/UpstreamReplacement maxServers"],
+            "URL of a MySQL server": ["NodeOperations/Upstream/UpstreamReplacement maxStoredBytes"],
+            "password of a MySQL server": [
+                "NodeOperations/Upstream/UpstreamReplacement maxPasswordBytes", "Terminal/PasswordInput maxBytes",
+            ],
+            "size of a segment": ["LogFormat/ClusterState/ClusterSettings minSegmentSize"],
             "event of a binlog": [
                 "MySQLClient/DumpDecoder maxEventBytes", "Common/Events/Payload/TransactionPayloadReader maxEventBytes",
                 "Common/Events/MariaDB/CompressedEventReader maxEventBytes",
@@ -217,7 +218,7 @@ import Testing
 
     @Test func `a member is added only if there are few, and others may change`() {
         func cluster(_ count: Int) -> Membership { Membership(members: (1...count).map { ClusterFixture.member("n\($0)") }) }
-        let most = InitialCluster.maxMembers
+        let most = Membership.maxMembers
         #expect(refusal { () throws(AdminError) in try cluster(most - 1).checkGrowth(to: cluster(most)) } == nil)
         let refused = refusal { () throws(AdminError) in try cluster(most).checkGrowth(to: cluster(most + 1)) }
         #expect(refused == "too_many_members: the cluster has 9 members already, and at most 9 are possible")

@@ -3,8 +3,8 @@ import LogStore
 import Raft
 import TestSupport
 
+@testable import NodeConsensus
 @testable import NodePeers
-@testable import kingbus_node
 
 /// A machine with a disk. Its node may run or not.
 final class SimulatedNode {

@@ -9,7 +9,6 @@ import TestSupport
 
 @testable import NodeConsensus
 @testable import NodePeers
-@testable import kingbus_node
 
 /// How a process ends.
 enum Death {
@@ -59,7 +58,7 @@ extension Simulation {
         if log.recovered.state == nil {
             guard !node.isFounded else { throw Violation("\(node.name) has an empty log after a restart") }
             try OlderBuild(level: node.level)?.read(beginning)
-            try Bootstrap.store(beginning, in: log)
+            try log.storeFirst(beginning)
             log.stop()
             log = try Log.open(directory: "/data", fileSystem: node.disk, options: logOptions)
         }

@@ -5,7 +5,6 @@ import Raft
 import TestSupport
 
 @testable import NodeConsensus
-@testable import kingbus_node
 
 /// Damage in closed files, and copies from other members, as in `Repair` and `LogOpening`.
 extension Simulation {

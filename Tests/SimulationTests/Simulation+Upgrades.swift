@@ -4,7 +4,7 @@ import NIOCore
 import Raft
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// Nodes that run an older build until they are upgraded, and leaders that raise the feature level after that.
 extension Simulation {

@@ -1,5 +1,8 @@
 /// The settings of the whole cluster. They are stored in its log; the nodes' options only give their first values.
 public struct ClusterSettings: Hashable, Sendable {
+    /// The lowest ``segmentSize`` that can be set, in bytes.
+    package static let minSegmentSize: UInt64 = 1 << 20
+
     /// When a segment has this many bytes, a new one begins.
     public var segmentSize: UInt64
     /// Whole segments are purged while the log is larger than this many bytes.

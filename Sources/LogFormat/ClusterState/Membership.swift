@@ -40,6 +40,9 @@ public struct Member: Hashable, Sendable {
 /// A change of more than one voter takes two entries. After the first one the membership is joint: each decision needs a majority of the
 /// old voters and a majority of the new ones. The second entry ends the change.
 public struct Membership: Hashable, Sendable {
+    /// No member is added to a cluster that has so many.
+    package static let maxMembers = 9
+
     public var members: [Member]
 
     public init(members: [Member] = []) {

@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NodeConsensus
 import NodeFailover
+import NodeStatus
 import NodeUpstream
 import Raft
 import Synchronization

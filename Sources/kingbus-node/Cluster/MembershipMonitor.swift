@@ -7,6 +7,7 @@ import NIOCore
 import NodeConsensus
 import NodePeers
 import NodeServing
+import NodeStatus
 import Raft
 import Synchronization
 
@@ -127,16 +128,5 @@ extension Consensus {
         return MembershipCheck(
             isAppliedMember: applied.membership.members.contains { memberID($0) == member }, isLatestMember: name(of: member) != nil,
             appliedIndex: applied.index)
-    }
-}
-
-extension AlertAnswer {
-    /// The alert of a node that was removed from its cluster.
-    init(removed name: String) {
-        self.init(
-            code: .memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
-            hint:
-                "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join. With --rejoin, restart it twice."
-        )
     }
 }

@@ -6,6 +6,7 @@ import NodeBase
 import NodeConsensus
 import NodeFailover
 import NodeServing
+import NodeStatus
 import NodeUpstream
 
 /// Keeps the passwords in the log usable while the secret that encrypts them is changed.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 import NodeBase
 
 /// The members of a new cluster, as in `--initial-cluster n1=host:7707,n2=host:7707`. The first one creates it.
@@ -8,8 +9,6 @@ struct InitialCluster: Hashable, Sendable, CustomStringConvertible {
         var name: String
         var address: HostPort
     }
-
-    static let maxMembers = 9
 
     let entries: [Entry]
 
@@ -28,7 +27,7 @@ struct InitialCluster: Hashable, Sendable, CustomStringConvertible {
             guard !entries.contains(where: { $0.address == address }) else { throw wrong("\(address) is listed twice") }
             entries.append(Entry(name: name, address: address))
         }
-        guard entries.count <= Self.maxMembers else { throw wrong("a cluster has at most \(Self.maxMembers) members") }
+        guard entries.count <= Membership.maxMembers else { throw wrong("a cluster has at most \(Membership.maxMembers) members") }
         self.entries = entries
     }
 

@@ -4,6 +4,7 @@ import FoundationEssentials
 import Glibc
 import Logging
 import NodeBase
+import NodeStatus
 
 /// Refuses a configuration with which the node cannot run.
 extension NodeConfiguration {

@@ -4,6 +4,7 @@ import Glibc
 import Logging
 import MySQLWire
 import NodeBase
+import NodeStatus
 
 /// Finds likely mistakes in a configuration with which the node can run. They are not refused, because a node that has started with its options
 /// must also start after an upgrade.

@@ -12,8 +12,11 @@ import NodeArchive
 import NodeBase
 import NodeConsensus
 import NodeFailover
+import NodeOperations
 import NodePeers
+import NodeResources
 import NodeServing
+import NodeStatus
 import NodeUpstream
 import Raft
 import ServiceLifecycle
@@ -21,41 +24,33 @@ import Synchronization
 import UnixSignals
 
 /// A running node. Creates its parts, connects them, and shuts them down in order.
-final class Node: AdminBackend, Sendable {
-    let configuration: NodeConfiguration
-    /// Reads the options, the environment and the configuration file again.
-    let reread: @Sendable () throws -> NodeConfiguration
-    let loaded: Mutex<Loaded>
-    let log: Log
-    let sealer: Sealer
-    let logger: Logger
-    let committed: CommittedLog
-    let consensus: Consensus
-    let upstream: Upstream
-    let failover: Failover
-    let mysql: MySQLService
-    let diskGuard: DiskGuard
-    let repair: Repair
-    let identity: MemberIdentity
-    let peers: Peers
-    let observer: ClusterObserver
-    let proposer: SettingsProposer
-    let membership: MembershipMonitor
-    let secretRotation: SecretRotation
-    let purger: Purger
-    let archiveOpener: ArchiveOpener
-    let archiver: Archiver
-    let archiveChanges = SlowRequests<ArchiveRequest, Void>()
-    let archivePurges = SlowRequests<ArchivePurgeRequest, PurgeAnswer>()
-    let recentSamples = Mutex(RecentSamples())
-    let recentReplicas = Mutex(RecentReplicas())
+final class Node: Sendable {
+    private let configuration: NodeConfiguration
+    private let log: Log
+    private let sealer: Sealer
+    private let logger: Logger
+    private let committed: CommittedLog
+    private let consensus: Consensus
+    private let upstream: Upstream
+    private let failover: Failover
+    private let mysql: MySQLService
+    private let diskGuard: DiskGuard
+    private let repair: Repair
+    private let peers: Peers
+    private let observer: ClusterObserver
+    private let membership: MembershipMonitor
+    private let secretRotation: SecretRotation
+    private let purger: Purger
+    private let archiveOpener: ArchiveOpener
+    private let archiver: Archiver
+    private let sampler: Sampler
+    private let routes: AdminRoutes
+    private let reloader: Reloader
     private let leadership: LeadershipPolicy
     private let seeder: Seeder
     /// Runs consensus, the upstream and the peers, on one thread.
     private let core: MultiThreadedEventLoopGroup
     private let ports: NodePorts
-    /// Seconds since 1970.
-    let startTime = UnixTime.now.seconds
     /// Nil until the node runs.
     private let reporter: Reloadable<Reporter?>
     /// Nil until the node runs.
@@ -124,41 +119,52 @@ final class Node: AdminBackend, Sendable {
         self.reporter = reporter
         diskGuard = DiskGuard(
             // This thread never uses the disk. Otherwise it would hang together with the threads that it watches.
-            log: log, minimum: configuration.minimumFree, needed: { upstream.status.neededBytes },
+            log: log, minimum: { [minimum = configuration.minimumFree] in minimum.bytes(of: $0) }, needed: { upstream.status.neededBytes },
             loop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger,
             onChange: { upstream.setLacksSpace($0, on: .own) }, onStall: { NodeFailure().end($0) },
             onSlowness: { reporter.value?.reportNow() })
         repair = try Repair(start, committed, diskGuard, archiveOpener, mysql.timeIndexes, logger)
         self.configuration = configuration
-        self.reread = reread
-        loaded = Mutex(Loaded(configuration: configuration, files: files))
         self.log = log
         self.sealer = sealer
         self.logger = logger
-        identity = recovered.identity
 
-        observer = ClusterObserver(
-            configuration: configuration, identity: identity, log: log, sealer: sealer, consensus: consensus, peers: peers,
-            upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard, repair: repair, budgets: ports.budgets,
-            certificates: Reloadable((try? configuration.certificates()) ?? []))
-        proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
+        let identity = recovered.identity
         membership = MembershipMonitor(
             identity: identity, consensus: consensus, peers: peers, mysql: mysql,
             electionTimeout: .nanoseconds(configuration.electionTimeoutNanoseconds), logger: logger)
+        observer = ClusterObserver(
+            identity: identity, priority: configuration.leaderPriority,
+            addresses: ("\(configuration.peerAdvertise)", "\(configuration.mysqlAdvertise)", "\(configuration.adminAdvertise)"), log: log,
+            sealer: sealer, consensus: consensus, peers: peers, upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard,
+            limits: ports.budgets.reached, repairStatus: { [repair] in repair.status }, isRemoved: { [membership] in membership.isRemoved })
+        observer.certificates.set((try? configuration.certificates()) ?? [])
+        let proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
         secretRotation = SecretRotation(
             sealer: sealer, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, observer: observer, logger: logger)
         purger = Purger(
             log: log, consensus: consensus, peers: peers, mysql: mysql, diskGuard: diskGuard, observer: observer, proposer: proposer,
             logger: logger)
-        let retention = ArchiveRetentionRules(
-            clock: { [observer] in observer.reports.medianClock },
-            allowed: { [purger] in try purger.archivePlan(of: $0, purging: $1).count })
-        archiver = Archiver(consensus: consensus, opener: archiveOpener, retention: retention, logger: logger)
+        archiver = Archiver(consensus: consensus, opener: archiveOpener, retention: purger.archiveRules, logger: logger)
         observer.archiver.set(archiver)
         leadership = LeadershipPolicy(
             identity: identity, consensus: consensus, upstream: upstream, failover: failover, repair: repair, observer: observer,
             logger: logger)
         seeder = Seeder(isSeeded: start.isNew, configuration: configuration, consensus: consensus, sealer: sealer, logger: logger)
+        reloader = Reloader(
+            configuration, files: files, reread: reread, admin: ports.admin.server, mysql: mysql, peers: peers, observer: observer,
+            secretRotation: secretRotation, logger: logger)
+
+        sampler = Sampler(log: log, committed: committed, upstream: upstream, failover: failover, observer: observer)
+        let status = StatusAPI(consensus: consensus, observer: observer, sampler: sampler)
+        let metrics = MetricsAPI(
+            log: log, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, archiveOpener: archiveOpener,
+            diskGuard: diskGuard, budgets: ports.budgets, observer: observer, heldBytes: { [purger] in purger.bytesHeldForConsumers($0) })
+        let probes = ProbesAPI(consensus: consensus, mysql: mysql, port: ports.mysql, observer: observer, rejoins: configuration.rejoins)
+        routes = AdminRoutes.make(
+            status: status, metrics: metrics, probes: probes, log: log, sealer: sealer, consensus: consensus, peers: peers,
+            upstream: upstream, failover: failover, mysql: mysql, archiveOpener: archiveOpener, archiver: archiver, observer: observer,
+            proposer: proposer, purger: purger, logger: logger)
     }
 
     /// The longest time that a stopping node waits until readers have the rest of their transaction.
@@ -199,12 +205,12 @@ final class Node: AdminBackend, Sendable {
     // MARK: - Life
 
     private func run() async throws {
-        for alert in observer.certificates.value.compactMap({ $0.alert(at: Int64(startTime)) }) {
+        for alert in observer.certificates.value.compactMap({ $0.alert(at: Int64(UnixTime.now.seconds)) }) {
             logger.warning("\(alert.message)", metadata: ["hint": "\(alert.hint)"])
         }
         wire()
         try await peers.open()
-        ports.admin.server.serve(self)
+        ports.admin.server.serve(routes)
         logger.info(
             "admin API listens", metadata: ["address": "\(ports.admin.address)", "tls": "\(configuration.adminTLS != nil)"])
         let services = ServiceGroup(
@@ -213,9 +219,9 @@ final class Node: AdminBackend, Sendable {
                     .init(service: ports.admin),
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
                     .init(service: RepeatingService { [self] in await purger.keepRetention() }),
-                    .init(service: RepeatingService { [self] in rememberSecond() }),
-                    .init(service: HangupService { [self] in reloadOptions(ports.admin.server) }),
-                    .init(service: RepeatingService { [self] in await reloadChangedFiles(ports.admin.server) }),
+                    .init(service: RepeatingService { [self] in sampler.rememberSecond() }),
+                    .init(service: HangupService { [self] in reloader.reloadOptions() }),
+                    .init(service: RepeatingService { [self] in await reloader.reloadChangedFiles() }),
                     .init(service: rejoining, successTerminationBehavior: .ignore),
                 ],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
@@ -228,7 +234,7 @@ final class Node: AdminBackend, Sendable {
     private var rejoining: Rejoining {
         Rejoining(
             hasLeader: { [consensus] in consensus.hasLeader },
-            joining: { [self] in configuration.rejoins ? Joining(loaded.withLock { $0.configuration }) : nil },
+            joining: { [self] in configuration.rejoins ? Joining(reloader.configuration) : nil },
             directory: log.directory, end: { NodeFailure().end($0) }, logger: logger)
     }
 
@@ -249,7 +255,8 @@ final class Node: AdminBackend, Sendable {
             consensus.connectionClosed(with: member)
         }
         handlers.request = { [self] member, request in
-            request == MembershipCheck.request ? await membership.answerMembership(of: member) : await perform(request)
+            request == MembershipCheck.request
+                ? await membership.answerMembership(of: member) : await AdminRouter.answer(request, by: routes)
         }
         handlers.report = { member, bytes in
             guard let report = reports.take(bytes, from: member) else { return }
@@ -269,7 +276,7 @@ final class Node: AdminBackend, Sendable {
         }
         mysql.setArchive(archiveOpener)
         mysql.setSource { [self] in
-            let status = clusterView().upstream
+            let status = observer.clusterView().upstream
             // Return an address even if there is no leader. A client that finds no source would take this node for a primary.
             let first = committed.snapshot.state.settings.upstream.urls.first.flatMap { try? MySQLURL(parsing: $0) }
             guard let host = status.host ?? first?.host, let port = status.port ?? first?.port else { return nil }
@@ -279,7 +286,8 @@ final class Node: AdminBackend, Sendable {
         }
         mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
             try DefinitionSource(
-                committed.snapshot.state.settings, isRead: clusterView().upstream.state == .running, isCutOff: mysql.isCutOff, sealer)
+                committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running, isCutOff: mysql.isCutOff,
+                sealer)
         }
         let firstSettings = committed.snapshot.state.settings
         consensus.loop.execute { [configuration, handlers] in
@@ -303,10 +311,10 @@ final class Node: AdminBackend, Sendable {
             }
             consensus.onMessages = { peers.send($0) }
             consensus.onMembershipChange = { peers.setMembers($0.members) }
-            upstream.setFollowers { [self] in Set(clusterView().replicas.compactMap(\.serverUUID)) }
+            upstream.setFollowers { [self] in Set(observer.clusterView().replicas.compactMap(\.serverUUID)) }
             upstream.settingsChanged(firstSettings.upstream)
             upstream.keepStandby { [self] in
-                let view = clusterView()
+                let view = observer.clusterView()
                 let status = view.upstream
                 // The leader may lose the connection to a primary before it has reported that clients of the primary wait for ACKs.
                 return Standby.Situation(
@@ -319,7 +327,7 @@ final class Node: AdminBackend, Sendable {
         diskGuard.start()
         archiver.start()
         reporter.start()
-        failover.start(cluster: { [self] in clusterView() }, onChange: { reporter.reportNow() })
+        failover.start(cluster: { [self] in observer.clusterView() }, onChange: { reporter.reportNow() })
         repairTask.withLock { $0 = Task { [repair] in await repair.run() } }
     }
 
@@ -336,7 +344,7 @@ final class Node: AdminBackend, Sendable {
         membership.disconnectReplicasIfCutOff()
         secretRotation.keepSecret()
         let isAlone = committed.snapshot.state.membership.members.count < 2
-        upstream.setLacksSpace(!isAlone && clusterView().isFullElsewhere, on: .others)
+        upstream.setLacksSpace(!isAlone && observer.clusterView().isFullElsewhere, on: .others)
         guard !isAlone else { return }
         peers.broadcast(report: observer.report().encoded())
         leadership.preferLeader()
@@ -351,7 +359,7 @@ final class Node: AdminBackend, Sendable {
     }
 
     /// Whether the MySQL port accepts clients.
-    var isServing: Bool { ports.mysql.isServing }
+    private var isServing: Bool { ports.mysql.isServing }
 
     private func openToClients() throws {
         mysql.setHandshake(try Self.makeHandshake(configuration))

@@ -3,6 +3,7 @@ import Logging
 import NIOPosix
 import NodeAdmin
 import NodeBase
+import NodeResources
 import NodeServing
 import Terminal
 

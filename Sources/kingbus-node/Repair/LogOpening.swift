@@ -5,7 +5,9 @@ import Logging
 import NIOPosix
 import NodeArchive
 import NodeBase
+import NodeConsensus
 import NodePeers
+import NodeResources
 
 /// Opens a node's log. If the file of a closed segment is missing or damaged, it is first replaced by a copy from another member or from the
 /// archive. Until then, the node does not take part in the cluster. It only sends its intact files to members that lack them.

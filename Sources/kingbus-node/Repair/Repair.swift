@@ -6,6 +6,7 @@ import NodeBase
 import NodeConsensus
 import NodePeers
 import NodeServing
+import NodeStatus
 import Synchronization
 
 /// Finds and replaces damaged files of the log. It reads all closed segments in the background, and checks files in which a reader has found an
@@ -28,14 +29,6 @@ final class Repair: Sendable {
         var longestPause = Duration.seconds(60)
     }
 
-    struct Status: Sendable {
-        var damaged: [SegmentDamage] = []
-        /// When the last round through all closed segments ended, in seconds since 1970; nil before the first.
-        var lastRound: UInt64?
-        /// Segments that were replaced since the process began.
-        var replaced = 0
-    }
-
     /// The number of bytes that are read before the speed is checked.
     private static let scannedAtOnce: UInt64 = 1 << 20
 
@@ -44,7 +37,7 @@ final class Repair: Sendable {
     private let indexer: IndexFileWriter?
     private let options: Options
     private let logger: Logger
-    private let shared = Mutex(Status())
+    private let shared = Mutex(RepairStatus())
     /// Returns the current members from which files can be copied.
     private let source: @Sendable () -> SegmentSource
     /// Whether a file of this size may be added to the disk.
@@ -74,7 +67,7 @@ final class Repair: Sendable {
         }
     }
 
-    var status: Status { shared.withLock { $0 } }
+    var status: RepairStatus { shared.withLock { $0 } }
 
     /// The segment that begins with this index, for a member that asks for its file; nil if there is none, or if it is known to be damaged.
     ///

@@ -32,15 +32,8 @@ enum Bootstrap {
             membership: Membership(members: members), settings: settings)
         var factory = EntryFactory(state: empty)
         let entry = try factory.segment(empty, term: 1, commitIndex: 0)
-        try store(entry, in: log)
+        try log.storeFirst(entry)
         return entry
-    }
-
-    /// Stores the entry that a cluster's log begins with, in an empty log.
-    static func store(_ entry: LogEntry, in log: Log) throws {
-        log.submit(
-            LogWrite(hardState: StoredHardState(term: entry.header.term), installsSnapshot: entry.header.index > 1, entries: [entry]))
-        _ = try log.step()
     }
 
     /// Copies the upstream and the first user from the options to the settings, if the settings have none yet.

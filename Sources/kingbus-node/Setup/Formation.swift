@@ -3,6 +3,7 @@ import LogFormat
 import LogStore
 import Logging
 import NodeBase
+import NodeConsensus
 import NodePeers
 
 /// Creates or finds the cluster of a node that has an empty data directory.
@@ -141,7 +142,7 @@ actor Formation {
         }
         // The entry may be older than the cluster's present secret. If the secret file is wrong, an alert reports it once the log is copied.
         configuration.logIgnoredRetention(state.settings, logger)
-        do { try Bootstrap.store(entry, in: log) } catch let error as LogError {
+        do { try log.storeFirst(entry) } catch let error as LogError {
             // After a disk error, the log accepts no more writes.
             NodeFailure().end("the cluster's first entry cannot be stored: \(error)")
         }

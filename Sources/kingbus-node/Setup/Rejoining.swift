@@ -2,6 +2,7 @@ import ClusterAPI
 import Glibc
 import Logging
 import NodeBase
+import NodeOperations
 import ServiceLifecycle
 
 /// Finds out whether this node was removed before this process started: `--rejoin`. Its log may then have another history than the cluster's.

@@ -47,7 +47,7 @@ import Testing
     @Test func `a change with a wrong token or the read token is logged, without the token`() async throws {
         let lines = Mutex<[String]>([])
         let logger = Logger(label: "test") { _ in LineKeeper(showsDetails: true) { line in lines.withLock { $0.append(line) } } }
-        let server = AdminServer(listen: HostPort(host: "127.0.0.1", port: 0), tokens: both, backend: AdminFixture(), logger: logger)
+        let server = AdminServer(listen: HostPort(host: "127.0.0.1", port: 0), tokens: both, routes: AdminFixture().routes, logger: logger)
         try await server.application().test(.router) { client in
             for token in ["wrong-secret", "read-secret"] {
                 let headers: HTTPFields = [.authorization: "Bearer \(token)", .from: "ann"]

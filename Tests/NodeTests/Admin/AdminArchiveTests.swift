@@ -4,7 +4,7 @@ import NodeArchive
 import Testing
 
 @testable import NodeAdmin
-@testable import kingbus_node
+@testable import NodeOperations
 
 @Suite struct AdminArchiveTests {
     @Test func `each change of the archive reaches the node with its parameters`() async throws {

@@ -10,10 +10,12 @@ import Synchronization
 
 @testable import NodeAdmin
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeOperations
 
 /// A made-up node for tests of the admin server. It records the changes that it is asked for.
-final class AdminFixture: AdminBackend {
+final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBackend, UpstreamBackend, RetentionBackend, ConsumersBackend,
+    UsersBackend, ArchiveBackend, MetricsBackend, ProbesBackend
+{
     private let changes = Mutex<[String]>([])
     private let asked = Mutex<[ChangeOrigin]>([])
     private let obstacle = Mutex<String?>(nil)
@@ -46,7 +48,7 @@ final class AdminFixture: AdminBackend {
     static let fullToken = AdminToken("full-secret".utf8)
     static let readToken = AdminToken("read-secret".utf8)
 
-    // MARK: - AdminBackend
+    // MARK: - Backends
 
     func forward(_ change: ForwardedChange) throws(AdminError) -> AdminAnswer? { try leader.withLock { $0 }.answer(change) }
     var hasLeader: Bool { true }
@@ -209,8 +211,14 @@ final class AdminFixture: AdminBackend {
 
     // MARK: - Requests
 
+    var routes: AdminRoutes {
+        AdminRoutes(
+            leader: self, status: self, log: self, members: self, upstream: self, servers: self, errant: self, balancers: self,
+            failover: self, retention: self, consumers: self, users: self, archive: self, controls: self, metrics: self, probes: self)
+    }
+
     func server(listen: HostPort = HostPort(host: "127.0.0.1", port: 0), tokens: AdminTokens = AdminTokens()) -> AdminServer {
-        AdminServer(listen: listen, tokens: tokens, backend: self, logger: AdminFixture.logger)
+        AdminServer(listen: listen, tokens: tokens, routes: routes, logger: AdminFixture.logger)
     }
 
     /// Sends one request to the server's router.

@@ -35,7 +35,7 @@ import Testing
             #expect(follower.changed.isEmpty)
             // The leader carries it out like a change from a client.
             let change = try #require(changes.withLock { $0.first })
-            let answer = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), backend: leader)
+            let answer = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), by: leader.routes)
             let direct = AdminFixture()
             let directReply = try await direct.change(method, path, body)
             #expect(answer.status == .ok, "\(path)")
@@ -59,7 +59,7 @@ import Testing
         var change = try #require(changes.withLock { $0.first })
         change.origin?.node = "n2"
         let leader = AdminFixture()
-        _ = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), backend: leader)
+        _ = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), by: leader.routes)
         let origin = try #require(leader.origins.first)
         #expect((origin.request, origin.token, origin.node) == ("DELETE /v1/users/cdc", .full, "n2"))
         #expect(origin.user?.hasPrefix("ann") == true && origin.user?.contains("\u{1b}") == false)
@@ -67,7 +67,7 @@ import Testing
         // Release 0.3.0 does not.
         change.origin = nil
         #expect(String(decoding: change.encoded(), as: UTF8.self) == "change DELETE /v1/users/cdc\n")
-        _ = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), backend: leader)
+        _ = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), by: leader.routes)
         #expect(leader.origins.last == ChangeOrigin(request: "DELETE /v1/users/cdc"))
     }
 
@@ -75,7 +75,7 @@ import Testing
         let fixture = AdminFixture()
         fixture.follow { _ throws(AdminError) in throw .internalError }
         let change = ForwardedChange(method: .post, path: "/v1/upstream/stop", body: ByteBuffer())
-        #expect(await AdminRouter.perform(change, backend: fixture).status == .ok)
+        #expect(await AdminRouter.perform(change, by: fixture.routes).status == .ok)
         #expect(fixture.changed == ["stop"])
     }
 
@@ -118,11 +118,11 @@ import Testing
     @Test func `the leader refuses unknown paths, and requests that are not changes`() async throws {
         let backend = AdminFixture()
         for (method, path) in [(HTTPRequest.Method.post, "/nowhere"), (.get, "/v1/status"), (.put, "/v1/members"), (.delete, "/")] {
-            let answer = await AdminRouter.perform(ForwardedChange(method: method, path: path, body: ByteBuffer()), backend: backend)
+            let answer = await AdminRouter.perform(ForwardedChange(method: method, path: path, body: ByteBuffer()), by: backend.routes)
             #expect(answer.status == .notFound)
         }
         let large = ByteBuffer(repeating: 0x20, count: AdminLimits.maxBodyBytes + 1)
-        let answer = await AdminRouter.perform(ForwardedChange(method: .put, path: "/v1/upstream", body: large), backend: backend)
+        let answer = await AdminRouter.perform(ForwardedChange(method: .put, path: "/v1/upstream", body: large), by: backend.routes)
         #expect(answer.status == .contentTooLarge)
     }
 

@@ -65,7 +65,7 @@ import Testing
         // This one is replaced while the server runs.
         let first = try tls(PeerCertificates.certificate, PeerCertificates.key)
         let server = AdminServer(
-            listen: HostPort(host: "127.0.0.1", port: 0), tls: first, backend: AdminFixture(), logger: AdminFixture.logger)
+            listen: HostPort(host: "127.0.0.1", port: 0), tls: first, routes: AdminFixture().routes, logger: AdminFixture.logger)
         try await server.whileRunning { bound in
             server.certificate.set(try tls(AdminCertificate.certificate, AdminCertificate.key))
             var trust = TLSConfiguration.makeClientConfiguration()
@@ -84,7 +84,7 @@ import Testing
             certificateChain: [], privateKey: .privateKey(try NIOSSLPrivateKey(bytes: Array(AdminCertificate.key.utf8), format: .pem)))
         tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(Array(AdminCertificate.foreignCertificate.utf8)).map { .certificate($0) }
         let server = AdminServer(
-            listen: HostPort(host: "127.0.0.1", port: 0), tls: tls, backend: AdminFixture(), logger: AdminFixture.logger)
+            listen: HostPort(host: "127.0.0.1", port: 0), tls: tls, routes: AdminFixture().routes, logger: AdminFixture.logger)
         let error = await #expect(throws: NodeError.self) { try await server.run() }
         #expect(error?.description.hasPrefix("the admin API cannot listen on 127.0.0.1:0: TLS: ") == true)
         #expect(error?.description.hasSuffix("; check --admin-tls-cert and --admin-tls-key") == true)

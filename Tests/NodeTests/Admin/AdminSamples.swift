@@ -1,7 +1,7 @@
 import ClusterAPI
 import LogFormat
 
-@testable import kingbus_node
+@testable import NodeOperations
 
 /// Answers with a value in every field, unless a test needs null.
 enum AdminSamples {

@@ -38,7 +38,7 @@ import Testing
             let reply = try await ask(server, path, method: .head)
             #expect(reply.status == status && reply.text.isEmpty)
         }
-        server.serve(AdminFixture())
+        server.serve(AdminFixture().routes)
         #expect(try await ask(server, "/v1/status", headers: headers).status == 200)
         #expect(try await ask(server, "/readyz").status == 200)
         #expect(try await ask(server, "/v1/status").status == 401)
@@ -50,7 +50,7 @@ import Testing
         // A probe must not wait.
         #expect(try await ask(server, "/readyz").status == 503)
         let early = Task { try await ask(server, "/v1/status").status }
-        server.serve(AdminFixture())
+        server.serve(AdminFixture().routes)
         #expect(try await early.value == 200)
     }
 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @testable import NodeAdmin
-@testable import kingbus_node
+@testable import NodeOperations
 
 @Suite struct SlowRequestsTests {
     private let requests = SlowRequests<Int, String>(answerTime: .milliseconds(20), resultLifetime: .seconds(3600))

@@ -4,7 +4,7 @@ import LogFormat
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeStatus
 
 @Suite struct ArchiveOverviewTests {
     private static let now: UInt64 = 1_800_000_000

@@ -3,7 +3,7 @@ import LogFormat
 import NIOCore
 import Raft
 
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// A cluster of three members, as n1 sees it.
 enum ClusterFixture {

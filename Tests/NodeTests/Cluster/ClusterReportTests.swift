@@ -5,7 +5,7 @@ import Raft
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeStatus
 
 @Suite struct ClusterReportTests {
     private func id(_ name: String) -> MemberID { memberID(ClusterFixture.member(name)) }

@@ -5,6 +5,9 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeFailover
+@testable import NodeOperations
+@testable import NodeResources
+@testable import NodeStatus
 @testable import kingbus_node
 
 @Suite struct ClusterViewTests {

@@ -5,7 +5,7 @@ import LogStore
 import Testing
 
 @testable import NodeAdmin
-@testable import kingbus_node
+@testable import NodeOperations
 
 @Suite struct EntryAnswerTests {
     private func failure(_ fixture: LogFixture, _ index: UInt64) -> Int? {

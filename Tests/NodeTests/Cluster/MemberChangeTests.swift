@@ -6,8 +6,8 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeConsensus
+@testable import NodeOperations
 @testable import NodePeers
-@testable import kingbus_node
 
 @Suite struct MemberChangeTests {
     private func hello(_ name: String, incarnation: UInt64 = 7, clusterID: SourceID? = nil) -> PeerHello {

@@ -3,7 +3,7 @@ import Common
 import NIOCore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeStatus
 
 @Suite struct RefusedReaderTests {
     private func reader(_ node: String, address: String, serverID: UInt32?, second: Int) -> RefusedReader {

@@ -1,7 +1,8 @@
 import ClusterAPI
+import NodeAdmin
 
 /// The settings of failover, the maintenance and the history of the made-up node.
-extension AdminFixture {
+extension AdminFixture: ControlsBackend {
     func failoverSettingsAnswer() -> FailoverSettingsAnswer { AdminSamples.failoverSettings }
 
     func setFailoverSettings(_ change: FailoverSettingsChange) -> FailoverSettingsAnswer {

@@ -4,7 +4,7 @@ import Hummingbird
 @testable import NodeAdmin
 
 /// The registered servers of the made-up node: db1 is the primary, and every other one a replica that is 5 seconds behind.
-extension AdminFixture {
+extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend {
     func serversAnswer() -> ServersAnswer { AdminSamples.servers }
 
     func addServer(_ addition: ServerAddition) -> ServersAnswer {

@@ -7,7 +7,8 @@ import NodeAdmin
 import Testing
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeOperations
+@testable import NodeStatus
 
 /// A primary that cannot commit, scheduled events, adoption, and covered GTIDs.
 @Suite struct FailoverActionTests {

@@ -7,7 +7,8 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeOperations
+@testable import NodeStatus
 
 /// How settings, maintenance and zones change what the leader does and reports. The time is 10000.
 @Suite struct FailoverControlTests {

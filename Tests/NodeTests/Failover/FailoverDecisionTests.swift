@@ -4,7 +4,7 @@ import MySQLClient
 import Testing
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// What the leader does next, for each step of a failover.
 struct FailoverDecisionTests {

@@ -4,7 +4,7 @@ import NIOCore
 import Testing
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// What a leader remembers between two decisions.
 @Suite struct FailoverMemoryTests {

@@ -5,7 +5,7 @@ import NIOCore
 import Testing
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// Nothing is undone, promoted or opened without proof.
 @Suite struct FailoverProofTests {

@@ -5,7 +5,7 @@ import NIOCore
 import Testing
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// When a leader runs its hook, and what waits for it.
 @Suite struct HookScheduleTests {

@@ -7,7 +7,8 @@ import Testing
 @testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeOperations
+@testable import NodeStatus
 
 /// Which MySQL servers can be registered, and what may be cut from the binary log of one.
 @Suite struct ServerAdmissionTests {

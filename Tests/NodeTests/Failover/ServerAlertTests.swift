@@ -7,7 +7,7 @@ import NIOCore
 import Testing
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// The cluster is healthy only if each condition of the promise was seen to hold.
 @Suite struct ServerAlertTests {

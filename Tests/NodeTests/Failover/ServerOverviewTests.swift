@@ -7,7 +7,7 @@ import Testing
 @testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// What is reported to people and load balancers about the registered servers.
 @Suite struct ServerOverviewTests {

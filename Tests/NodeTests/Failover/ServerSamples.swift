@@ -5,7 +5,7 @@ import MySQLClient
 import NIOCore
 
 @testable import NodeFailover
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// Three registered servers: db1 is the primary, db2 and db3 are its replicas. The log has ten transactions of db1, and so have all.
 enum ServerSamples {

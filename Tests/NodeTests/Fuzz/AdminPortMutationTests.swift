@@ -113,7 +113,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(10))) func `mutated sessions end without a trace in every state`() async throws {
-        let sessions = AdminSessions(fixture)
+        let sessions = AdminSessions(fixture.routes)
         let tokens = AdminTokens(full: AdminFixture.fullToken, read: AdminFixture.readToken)
         let pool = NIOThreadPool(numberOfThreads: Self.threads)
         pool.start()
@@ -174,7 +174,7 @@ import Testing
     private func withServer(_ tokens: AdminTokens, _ body: (UInt16) async throws -> Void) async throws {
         let (bound, continuation) = AsyncStream.makeStream(of: HostPort.self)
         let server = AdminServer(
-            listen: HostPort(host: "127.0.0.1", port: 0), tokens: tokens, backend: fixture, logger: AdminFixture.logger
+            listen: HostPort(host: "127.0.0.1", port: 0), tokens: tokens, routes: fixture.routes, logger: AdminFixture.logger
         ) { continuation.yield($0) }
         let group = ServiceGroup(configuration: .init(services: [server], logger: AdminFixture.logger))
         try await withThrowingTaskGroup(of: Void.self) { tasks in

@@ -11,9 +11,9 @@ struct AdminSessions {
     /// Every operation once, with its method, a path that fits, and a body that it takes.
     private let operations: [(method: String, path: String, body: String)]
 
-    init(_ backend: any AdminBackend) {
+    init(_ routes: AdminRoutes) {
         operations =
-            AdminRoutes.all(backend).map { route in
+            routes.all.map { route in
                 let path = route.path.replacing("{name}", with: "n%34").replacing("{index}", with: "42")
                 return (route.method.rawValue, path, Self.body(for: route.body.map { "\($0)" }))
             } + [("HEAD", "/v1/status", ""), ("OPTIONS", "/v1/status", ""), ("GET", "/nowhere", ""), ("PATCH", "/v1/upstream", "{}")]

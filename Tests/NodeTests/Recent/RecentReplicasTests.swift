@@ -1,7 +1,7 @@
 import ClusterAPI
 import Testing
 
-@testable import kingbus_node
+@testable import NodeStatus
 
 @Suite struct RecentReplicasTests {
     private func replica(_ serverID: UInt32, uuid: String? = nil, node: String = "n1", port: Int = 5000) -> ReplicaStatus {

@@ -1,7 +1,7 @@
 import ClusterAPI
 import Testing
 
-@testable import kingbus_node
+@testable import NodeStatus
 
 @Suite struct RecentSamplesTests {
     private let start = ContinuousClock.now

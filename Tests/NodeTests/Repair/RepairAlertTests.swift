@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import NodePeers
+@testable import NodeStatus
 @testable import kingbus_node
 
 @Suite struct RepairAlertTests {

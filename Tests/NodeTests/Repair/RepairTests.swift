@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import NodePeers
+@testable import NodeStatus
 @testable import kingbus_node
 
 /// How a running node finds damage in its log, and repairs it.

@@ -15,7 +15,7 @@ import Testing
 @testable import NodeBase
 @testable import NodeConsensus
 @testable import NodeServing
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// Dumps that begin in a real archive in a folder.
 @Suite final class ArchiveDumpTests {

@@ -11,8 +11,9 @@ import Testing
 
 @testable import NodeBase
 @testable import NodeConsensus
+@testable import NodeOperations
 @testable import NodeServing
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// Dumps of logins such as `repl+before=GTID`.
 @Suite final class BoundedDumpTests {

@@ -8,8 +8,8 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeBase
+@testable import NodeResources
 @testable import NodeServing
-@testable import kingbus_node
 
 /// What clients may take from a node, and what happens at the limits.
 @Suite struct BudgetTests {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeServing
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// What the metrics show about readers that connect again and again.
 @Suite struct ReplicaRegistryTests {

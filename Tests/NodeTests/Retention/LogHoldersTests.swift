@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeStatus
 
 @Suite struct LogHoldersTests {
     private static let consumer = ClusterSettings.Consumer(name: "cdc", holdBytes: 7, expandCompressed: false, neededIndex: 5)

@@ -3,7 +3,8 @@ import LogFormat
 import Testing
 
 @testable import NodeConsensus
-@testable import kingbus_node
+@testable import NodeOperations
+@testable import NodeStatus
 
 @Suite struct PurgePlanTests {
     /// Four segments of 10, 20, 30 and 5 bytes, with ten transactions each but for the last.

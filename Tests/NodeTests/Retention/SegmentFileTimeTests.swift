@@ -2,7 +2,7 @@ import Foundation
 import LogStore
 import Testing
 
-@testable import kingbus_node
+@testable import NodeOperations
 
 @Suite struct SegmentFileTimeTests {
     @Test func `a segment's file tells when it was last written, until it is gone`() throws {

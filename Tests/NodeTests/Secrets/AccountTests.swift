@@ -10,6 +10,7 @@ import Testing
 
 @testable import NodeAdmin
 @testable import NodeBase
+@testable import NodeOperations
 @testable import NodeServing
 @testable import kingbus_node
 

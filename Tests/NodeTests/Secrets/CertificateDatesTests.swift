@@ -4,6 +4,7 @@ import Foundation
 import Testing
 
 @testable import NodeBase
+@testable import NodeStatus
 @testable import kingbus_node
 
 @Suite struct CertificateDatesTests {

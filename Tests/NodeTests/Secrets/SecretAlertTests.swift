@@ -4,7 +4,7 @@ import NIOCore
 import Testing
 
 @testable import NodeBase
-@testable import kingbus_node
+@testable import NodeStatus
 
 /// What a cluster of three reports about its secret files. The leader is n1.
 @Suite struct SecretAlertTests {

@@ -67,7 +67,7 @@ import Testing
             privateKey: .privateKey(try NIOSSLPrivateKey(bytes: Array(AdminCertificate.key.utf8), format: .pem)))
         let fixture = AdminFixture()
         let server = AdminServer(
-            listen: HostPort(host: "127.0.0.1", port: 0), tls: tls, backend: fixture, logger: AdminFixture.logger)
+            listen: HostPort(host: "127.0.0.1", port: 0), tls: tls, routes: fixture.routes, logger: AdminFixture.logger)
         let file = FileManager.default.temporaryDirectory.appending(path: "kingbus-ca-\(UInt32.random(in: .min ... .max)).pem").path
         try AdminCertificate.certificate.write(toFile: file, atomically: false, encoding: .utf8)
         defer { try? FileManager.default.removeItem(atPath: file) }

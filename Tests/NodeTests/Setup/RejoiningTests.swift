@@ -7,6 +7,7 @@ import NodeBase
 import Testing
 
 @testable import NodeAdmin
+@testable import NodeOperations
 @testable import kingbus_node
 
 @Suite struct RejoiningTests {

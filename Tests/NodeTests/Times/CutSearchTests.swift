@@ -13,6 +13,8 @@ import ObjectStore
 import TestSupport
 import Testing
 
+@testable import NodeOperations
+@testable import NodeStatus
 @testable import kingbus_node
 
 /// An ``UnorderedLog`` that a node has opened.

@@ -3,8 +3,8 @@ import LogFormat
 import NIOCore
 import Testing
 
+@testable import NodeStatus
 @testable import NodeUpstream
-@testable import kingbus_node
 
 /// The upstream in `GET /v1/status`.
 @Suite struct UpstreamStatusTests {

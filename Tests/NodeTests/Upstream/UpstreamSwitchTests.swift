@@ -3,8 +3,8 @@ import MySQLWire
 import Testing
 
 @testable import NodeAdmin
+@testable import NodeOperations
 @testable import NodeUpstream
-@testable import kingbus_node
 
 /// Which servers the cluster can switch to.
 @Suite struct UpstreamSwitchTests {

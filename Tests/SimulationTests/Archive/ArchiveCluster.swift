@@ -9,7 +9,6 @@ import TestSupport
 
 @testable import NodeConsensus
 @testable import NodePeers
-@testable import kingbus_node
 
 /// Nodes with the product's log and consensus. Messages and disks take no time, so only a node that is cut off has entries that are not committed.
 final class ArchiveCluster {
@@ -85,7 +84,7 @@ final class ArchiveCluster {
         let entry = try factory.segment(empty, term: 1, commitIndex: 0)
         for node in nodes {
             let log = try openLog(node.name, node.disk)
-            try Bootstrap.store(entry, in: log)
+            try log.storeFirst(entry)
             log.stop()
             node.disk.kill()
         }

@@ -1,0 +1,38 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+
+/// The health checks of load balancers in front of the registered servers.
+package protocol BalancersBackend: Sendable {
+    /// Why clients should not write to a server; nil if they should. Load balancers ask often, so this must not wait.
+    func reasonNotToWrite(to name: String) -> String?
+    /// Why clients should not read from a server; nil if they should. Like ``reasonNotToWrite(to:)``, this must not wait.
+    ///
+    /// - Parameter maxLag: in seconds; nil for any.
+    func reasonNotToRead(from name: String, maxLag: UInt64?) -> String?
+}
+
+extension AdminRoutes {
+    static func balancers(_ node: any BalancersBackend) -> [AdminRoute] {
+        [
+            AdminRoute(
+                method: .get, path: "/v1/servers/{name}/primary",
+                summary: "Answers 200 if clients should write to this server, otherwise 503 with the reason.", answer: .text
+            ) { (request) async throws(AdminError) in probe(node.reasonNotToWrite(to: request["name"])) },
+            AdminRoute(
+                method: .get, path: "/v1/servers/{name}/replica",
+                summary: "Answers 200 if clients can read from this replica, otherwise 503 with the reason.",
+                query: [.init(name: "max_lag", summary: "How far the replica may be behind: seconds, or a text like 1m.")], answer: .text
+            ) { (request) async throws(AdminError) in
+                let text = request.query["max_lag"]
+                let maxLag = text.flatMap { UInt64($0) ?? QuantityText.seconds($0) }
+                guard maxLag != nil || text == nil else { throw .badRequest("\"max_lag\" is not a time: seconds, or a text like 1m") }
+                return probe(node.reasonNotToRead(from: request["name"], maxLag: maxLag))
+            },
+        ]
+    }
+
+    private static func probe(_ reason: String?) -> AdminAnswer {
+        reason.map { .text("\($0)\n", status: .serviceUnavailable) } ?? .text("ok\n")
+    }
+}

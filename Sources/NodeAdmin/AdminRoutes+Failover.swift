@@ -1,0 +1,44 @@
+import ClusterAPI
+import HTTPTypes
+import NIOCore
+
+/// The change of the primary among the registered servers.
+package protocol FailoverBackend: Sendable {
+    /// - Parameter epoch: waits for a primary with a later one, but not longer than ``AdminLimits/maxWait``; nil answers at once.
+    func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer
+    func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer
+    func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer
+}
+
+extension AdminRoutes {
+    static func failover(_ node: any FailoverBackend) -> [AdminRoute] {
+        [
+            AdminRoute(
+                method: .get, path: "/v1/primary", summary: "The server that clients write to.",
+                query: [
+                    .init(
+                        name: "after", summary: "Waits up to 30 seconds for a primary with a higher epoch than this one.", type: "integer")
+                ], answer: .json(PrimaryAnswer.self)
+            ) { (request) async throws(AdminError) in
+                let text = request.query["after"]
+                let epoch = text.flatMap { UInt64($0) }
+                guard epoch != nil || text == nil else { throw .badRequest("\"after\" is not an epoch: a whole number, not negative") }
+                return try .json(await node.primaryAnswer(after: epoch))
+            },
+            AdminRoute(
+                method: .post, path: "/v1/failover",
+                summary:
+                    "Begins to make another server the primary: the one that is named, or the best one. With dry_run, nothing is changed.",
+                body: FailoverRequest.self,
+                success: .accepted, answer: .json(FailoverAnswer.self)
+            ) { (request) async throws(AdminError) in
+                let body = request.body
+                let change = body.readableBytes == 0 ? FailoverRequest() : try JSONBody.decode(FailoverRequest.self, from: body)
+                return try .json(try await node.changePrimary(change), status: .accepted)
+            },
+            .change(
+                .put, "/v1/failover", "Sets whether a primary that no longer answers is replaced without being asked to.",
+                body: node.setFailover),
+        ]
+    }
+}

@@ -1,0 +1,82 @@
+import ClusterAPI
+import Common
+import FoundationEssentials
+import HTTPTypes
+
+/// Questions about this node's log.
+package protocol LogBackend: Sendable {
+    func segmentsAnswer() async -> [SegmentAnswer]
+    func entryAnswer(_ index: UInt64) async throws(AdminError) -> EntryAnswer
+    /// - Parameter held: see ``AdminClient/locate(_:after:)``.
+    func locate(_ target: LocateTarget, after held: GTIDSet?) async throws(AdminError) -> LocateAnswer
+}
+
+extension AdminRoutes {
+    static func log(_ node: any LogBackend) -> [AdminRoute] {
+        [
+            .read("/v1/segments", "The files of this node's log, the oldest first.", node.segmentsAnswer),
+            locate(node),
+            AdminRoute(
+                method: .get, path: "/v1/entries/{index}", summary: "A committed entry of this node's log, without its events.",
+                answer: .json(EntryAnswer.self)
+            ) { (request) async throws(AdminError) in
+                guard let index = UInt64(request["index"]) else { throw .badRequest("an entry's index is a whole number, not negative") }
+                return try .json(try await node.entryAnswer(index))
+            },
+        ]
+    }
+
+    private static func locate(_ node: any LogBackend) -> AdminRoute {
+        AdminRoute(
+            method: .get, path: "/v1/locate",
+            summary: "The transactions on both sides of a cut through the log: at a time, before a GTID, or else at the log's end.",
+            query: [
+                .init(name: "time", summary: "The cut is before the log's first transaction with this time or a later one: RFC 3339."),
+                .init(name: "microseconds", summary: "The same time, in microseconds since 1970.", type: "integer"),
+                .init(name: "gtid", summary: "The cut is before this transaction."),
+                .init(name: "after", summary: "The search for a time begins in the segment in which a dump for this GTID set would begin."),
+            ],
+            answer: .json(LocateAnswer.self)
+        ) { (request) async throws(AdminError) in
+            let target = try LocateTarget(query: request.query)
+            var held: GTIDSet?
+            if let text = request.query["after"] {
+                guard case .time = target else { throw .badRequest("\"after\" needs a time") }
+                do { held = try GTIDSet(parsing: text) } catch { throw .badRequest("\"after\" is not a GTID set: \(error)") }
+            }
+            return try .json(try await node.locate(target, after: held))
+        }
+    }
+}
+
+extension LocateTarget {
+    fileprivate init(query: [String: String]) throws(AdminError) {
+        guard ["time", "microseconds", "gtid"].count(where: { query[$0] != nil }) <= 1 else {
+            throw .badRequest("only one of \"time\", \"microseconds\" and \"gtid\" can be given")
+        }
+        if let text = query["time"] {
+            guard let time = Self.microseconds(text) else {
+                throw .badRequest("\"time\" is not a time like 2026-11-21T08:00:00.25Z", hint: "write a plus sign as %2B")
+            }
+            self = .time(time)
+        } else if let text = query["microseconds"] {
+            guard let time = UInt64(text) else { throw .badRequest("\"microseconds\" is not a whole number, or is negative") }
+            self = .time(time)
+        } else if let text = query["gtid"] {
+            do { self = .gtid(try GTID(parsing: text)) } catch { throw .badRequest("\"gtid\" is not one GTID: \(error)") }
+        } else {
+            self = .end
+        }
+    }
+
+    /// Reads a time of RFC 3339 from 1970 on. Foundation would round its fraction, and take 31 February for a day of March.
+    private static func microseconds(_ text: String) -> UInt64? {
+        let pattern = /([0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2})(?:\.([0-9]{1,6}))?(?:Z|([+-])([01][0-9]):([0-5][0-9]))/
+        guard let (_, clock, fraction, sign, hours, minutes) = text.wholeMatch(of: pattern)?.output,
+            let date = try? Date("\(clock)Z", strategy: .iso8601), date.formatted(.iso8601) == "\(clock)Z"
+        else { return nil }
+        let offset = (Int(hours ?? "0") ?? 0) * 3600 + (Int(minutes ?? "0") ?? 0) * 60
+        guard let seconds = UInt64(exactly: Int(date.timeIntervalSince1970) + (sign == "-" ? offset : -offset)) else { return nil }
+        return seconds * 1_000_000 + (UInt64("\(fraction ?? "")000000".prefix(6)) ?? 0)
+    }
+}

@@ -1,0 +1,43 @@
+import LogStore
+import Logging
+import NodeAdmin
+import NodeArchive
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodePeers
+import NodeServing
+import NodeStatus
+import NodeUpstream
+
+extension AdminRoutes {
+    /// The routes of a node. Each group of operations gets only the parts that it uses.
+    package static func make(
+        status: StatusAPI, metrics: MetricsAPI, probes: ProbesAPI, log: Log, sealer: Sealer, consensus: Consensus, peers: Peers,
+        upstream: Upstream, failover: Failover, mysql: MySQLService, archiveOpener: ArchiveOpener, archiver: Archiver,
+        observer: ClusterObserver, proposer: SettingsProposer, purger: Purger, logger: Logger
+    ) -> AdminRoutes {
+        let (identity, committed) = (log.recovered.identity, consensus.committed)
+        return AdminRoutes(
+            leader: ChangeForwarder(identity: identity, consensus: consensus, peers: peers, observer: observer),
+            status: status,
+            log: LogAPI(log: log, consensus: consensus, mysql: mysql, archiveOpener: archiveOpener),
+            members: MembersAPI(identity: identity, consensus: consensus, peers: peers, observer: observer, logger: logger),
+            upstream: UpstreamAPI(
+                sealer: sealer, consensus: consensus, upstream: upstream, observer: observer, proposer: proposer, logger: logger),
+            servers: ServersAPI(
+                sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer,
+                logger: logger),
+            errant: ErrantAPI(committed: committed, failover: failover, observer: observer, proposer: proposer, logger: logger),
+            balancers: BalancersAPI(committed: committed, failover: failover, observer: observer),
+            failover: FailoverAPI(committed: committed, failover: failover, observer: observer, proposer: proposer),
+            retention: RetentionAPI(committed: committed, proposer: proposer, purger: purger),
+            consumers: ConsumersAPI(committed: committed, observer: observer, proposer: proposer),
+            users: UsersAPI(sealer: sealer, committed: committed, definitions: mysql.definitions, observer: observer, proposer: proposer),
+            archive: ArchiveAPI(
+                log: log, consensus: consensus, archiver: archiver, observer: observer, proposer: proposer, purger: purger, logger: logger),
+            controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer),
+            metrics: metrics,
+            probes: probes)
+    }
+}

@@ -1,0 +1,116 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import LogStore
+import NIOCore
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodePeers
+import NodeStatus
+import Raft
+
+/// Changes that clients send to any node: a follower passes them on to the leader, which commits them.
+struct ChangeForwarder: LeaderBackend {
+    let identity: MemberIdentity
+    let consensus: Consensus
+    let peers: Peers
+    let observer: ClusterObserver
+
+    private var committed: CommittedLog { consensus.committed }
+
+    /// Shorter than the time that kingbus-ctl waits for an answer.
+    private static let forwardTimeout = TimeAmount.seconds(6)
+    /// Longer than an election, and than a busy node needs to hear from the leader again.
+    private static let leaderTimeout = Duration.seconds(3)
+    private static let pollInterval = Duration.milliseconds(20)
+
+    var hasLeader: Bool { consensus.hasLeader }
+
+    /// Passes a change on to the leader.
+    ///
+    /// - Returns: the leader's answer; nil if this node is the leader.
+    /// - Throws: 503 if there is no leader, 504 if it does not answer in time, 413 if the change is too large to be passed on.
+    func forward(_ change: ForwardedChange) async throws(AdminError) -> AdminAnswer? {
+        guard !observer.isRemoved() else {
+            // With this code, clients ask the next node.
+            throw AdminError(
+                .serviceUnavailable, code: "no_leader", message: "\(identity.name) was removed from the cluster, and cannot make changes",
+                hint: "Send the change to a member.")
+        }
+        var change = change
+        let role = await roleWithLeader()
+        if role.isLeader { return nil }
+        guard let leader = role.leader else {
+            throw AdminError(
+                .serviceUnavailable, code: "no_leader", message: "there is no leader that could make the change",
+                hint: "Try again in a moment. GET /v1/status says which nodes are reachable.")
+        }
+        change.origin?.node = identity.name
+        // A leader of an older release refuses what it does not know.
+        if observer.reports.all[leader]?.report.takesOrigin != true { change.origin = nil }
+        let members = committed.snapshot.state.membership
+        let name = role.leaderName.map { "the leader '\($0)'" } ?? "the leader"
+        let request = change.encoded()
+        let answer: AdminAnswer
+        do {
+            answer = try ForwardedAnswer.decode(try await peers.request(request, of: leader, timeout: Self.forwardTimeout))
+        } catch let error as PeerError where error.code == .timeout {
+            throw AdminError(
+                .gatewayTimeout, code: "leader_timeout", message: "\(name) has not answered in time",
+                hint: "The change may still be made. Check that before you repeat it.")
+        } catch let error as PeerError where error.code == .overload && request.count > PeerFrame.maxRequestBytes {
+            throw AdminError(
+                .contentTooLarge, code: "body_too_large",
+                message: "the change is too large to be passed on to \(name): \(error.message)", hint: "Send it to the leader.")
+        } catch {
+            // A leader that removes itself may stop before its answer arrives.
+            if let answer = await answerToRemoval(change, from: members) { return try answer.get() }
+            throw AdminError(
+                .serviceUnavailable, code: "leader_unreachable", message: "\(name) cannot be reached: \(error)",
+                hint: "A new leader will be elected. Check whether the change was made, and try again in a moment.")
+        }
+        // This node knows the path of the request. If the leader does not know it, the leader runs an older release.
+        let failure = (try? JSON.decode(ErrorAnswer.self, from: Array(buffer: answer.body)))?.error
+        let isOlder = observer.reports.all[leader].map { $0.report.supportedLevel < .supported } ?? false
+        if let failure, answer.status == .badRequest, isOlder {
+            let hint = "\(name) runs an older release, which may not know this: upgrade it, or make an upgraded node the leader"
+            throw AdminError(
+                .badRequest, code: failure.code, message: failure.message,
+                hint: failure.hint.isEmpty ? hint : "\(failure.hint); \(hint)")
+        }
+        guard failure?.code != AdminError.notFound.code else {
+            throw AdminError(
+                .conflict, code: "leader_too_old", message: "\(name) runs an older release, which cannot make this change",
+                hint: "Upgrade it, or make an upgraded node the leader: kingbus-ctl leader transfer NAME.")
+        }
+        return answer
+    }
+
+    /// The answer that the leader would have given, if the change removed a member and that member is gone now.
+    private func answerToRemoval(_ change: ForwardedChange, from before: Membership) async -> Result<AdminAnswer, AdminError>? {
+        guard change.method == .delete, let name = AdminPath("/v1/members/{name}").parameters(in: change.path)?["name"],
+            before.members.contains(where: { $0.name == name })
+        else { return nil }
+        let deadline = ContinuousClock.now + Self.leaderTimeout
+        while committed.snapshot.state.membership.members.contains(where: { $0.name == name }) {
+            guard .now < deadline, !Task.isCancelled else { return nil }
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+        let answer = observer.clusterView().membersAnswer
+        do throws(AdminError) { return .success(try .json(answer)) } catch { return .failure(error) }
+    }
+
+    /// This node's role, once there is a leader that can be reached or the time for that is over.
+    private func roleWithLeader() async -> Consensus.Role {
+        let deadline = ContinuousClock.now + Self.leaderTimeout
+        while true {
+            let role = consensus.currentRole
+            // A leader that has just died stays the leader until another one is elected.
+            let isReachable = role.leader.map(peers.reachable.contains) ?? false
+            guard !role.isLeader, !isReachable, .now < deadline, !Task.isCancelled else { return role }
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+}

@@ -1,0 +1,84 @@
+import Archive
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogStore
+import NIOCore
+import NodeAdmin
+import NodeArchive
+import NodeBase
+import NodeConsensus
+import NodeServing
+
+extension LogAPI {
+    /// A search ends after so long, and the client asks again. Clients wait for an answer for ten seconds.
+    private static let searchTime = Duration.seconds(4)
+
+    func locate(_ target: LocateTarget, after held: GTIDSet?) async throws(AdminError) -> LocateAnswer {
+        let deadline = ContinuousClock.now + Self.searchTime
+        // A follower that lags would take its own end for the log's. If there is no leader, a header of the answer reports that.
+        if consensus.hasLeader {
+            await withCheckedContinuation { continuation in
+                consensus.loop.execute { [consensus] in consensus.catchUp(timeout: 3) { _ in continuation.resume() } }
+            }
+        }
+        do {
+            return try await mysql.search(isOver: { .now >= deadline }, { try LocateAnswer(target, after: held, $0) })
+        } catch let error as AdminError {
+            throw error
+        } catch is CutSearch.Interruption {
+            throw AdminError(
+                .serviceUnavailable, code: AdminClient.searchingReason, message: "the node is still making the time index of its log",
+                hint: "Ask again. The search continues where it has stopped.")
+        } catch let error as ArchiveError {
+            archiveOpener.damage.note(error)
+            throw AdminError(
+                .badGateway, code: "archive_unreadable", message: "the archive cannot be searched: \(error)",
+                hint: "To search only the node's log for a time, give --after with the GTIDs before one of its segments.")
+        } catch {
+            log.catalog.suspect(error)
+            throw AdminError(
+                .internalServerError, code: "unreadable", message: "the log cannot be searched: \(error)",
+                hint: "Ask another node. The alerts of kingbus-ctl status say what to do.")
+        }
+    }
+}
+
+extension LocateAnswer {
+    /// Searches the log. This blocks.
+    ///
+    /// - Throws: ``AdminError`` for a GTID that is not found, and the errors of the search.
+    init(_ target: LocateTarget, after held: GTIDSet?, _ search: CutSearch) throws {
+        let cut: Cut
+        switch target {
+        case .time(let time): cut = try search.cut(at: time, after: held)
+        case .end: cut = search.end
+        case .gtid(let gtid):
+            guard !search.purged.contains(gtid) else {
+                throw AdminError(
+                    .gone, code: "gtid_purged", message: "\(gtid) is purged, or is from before the log began",
+                    hint: "The status of the cluster shows all purged transactions.")
+            }
+            guard let found = try search.cut(before: gtid) else {
+                throw AdminError(
+                    .notFound, code: "gtid_unknown", message: "\(gtid) is not in the log",
+                    hint: "The status of the cluster shows the transactions that it has.")
+            }
+            cut = found
+        }
+        self.init(
+            transaction: try cut.transaction.map(LocatedTransaction.init),
+            previous: try search.transaction(before: cut).map(LocatedTransaction.init), gtidSetBefore: "\(cut.executed)",
+            purgedGTIDSet: "\(search.purged)")
+    }
+}
+
+extension LocatedTransaction {
+    fileprivate init(_ found: FoundTransaction) throws(LogError) {
+        let (seconds, rest) = found.time.quotientAndRemainder(dividingBy: 1_000_000)
+        self.init(
+            gtid: "\(found.gtid)", time: "\(UnixTime.text(seconds).dropLast()).\(String(rest + 1_000_000).dropFirst())Z",
+            microseconds: found.time, file: String(decoding: found.position.file, as: UTF8.self), position: found.position.offset,
+            serverID: found.serverID, summary: try found.summary())
+    }
+}

@@ -1,0 +1,59 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import LogStore
+import Logging
+import NIOCore
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeStatus
+import Raft
+
+/// Transfers of leadership. Only the leader does this.
+extension MembersAPI {
+    func transferLeadership(_ transfer: LeaderTransfer) async throws(AdminError) -> LeaderAnswer {
+        let view = observer.clusterView()
+        let target = try MemberChange.successor(transfer.to, in: view.membership, leader: identity.name, isReachable: view.isReachable)
+        guard target?.name != identity.name else { return try LeaderAnswer(own: identity.name, role: consensus.currentRole) }
+        let promise = consensus.loop.makePromise(of: Consensus.TransferOutcome.self)
+        consensus.loop.execute { [consensus] in
+            do throws(ProposalError) {
+                try consensus.transferLeadership(to: target.map(memberID)) { promise.succeed($0) }
+            } catch {
+                promise.fail(error)
+            }
+        }
+        let outcome: Consensus.TransferOutcome
+        do { outcome = try await promise.futureResult.get() } catch let error as ProposalError {
+            guard error == .notAVoter else { throw AdminError(error) }
+            throw MemberChange.noSuccessor
+        } catch {
+            throw .unexpected(error, logger)
+        }
+        switch outcome {
+        case .done(let leader, let term):
+            let member = view.membership.members.first { memberID($0) == leader }
+            let name = member?.name ?? "\(leader)"
+            logger.change("leader", from: identity.name, to: "\(name), term \(term)")
+            return LeaderAnswer(leader: name, term: term)
+        case .reverted:
+            throw AdminError(
+                .gatewayTimeout, code: "transfer_failed",
+                message: "\(target.map { "'\($0.name)'" } ?? "no other member") did not take over in time; '\(identity.name)' still leads",
+                hint: "kingbus-ctl members list shows which members are reachable, and how complete their logs are.")
+        case .unknown: throw .leadershipMoved
+        }
+    }
+}
+
+extension LeaderAnswer {
+    /// The answer if this node is meant to become the leader and is the leader already.
+    ///
+    /// - Throws: ``AdminError/leadershipMoved`` if it no longer leads.
+    init(own name: String, role: Consensus.Role) throws(AdminError) {
+        guard role.isLeader else { throw .leadershipMoved }
+        self.init(leader: name, term: role.term)
+    }
+}

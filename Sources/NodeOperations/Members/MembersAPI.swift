@@ -1,0 +1,186 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import LogStore
+import Logging
+import NIOCore
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodePeers
+import NodeStatus
+import Raft
+
+/// Changes of the members. Only the leader makes them.
+struct MembersAPI: MembersBackend {
+    let identity: MemberIdentity
+    let consensus: Consensus
+    let peers: Peers
+    let observer: ClusterObserver
+    let logger: Logger
+
+    private var committed: CommittedLog { consensus.committed }
+
+    private static let maxNameBytes = 255
+
+    func membersAnswer() -> MembersAnswer { observer.clusterView().membersAnswer }
+
+    func addMember(_ addition: MemberAddition) async throws(AdminError) -> MembersAnswer {
+        guard (1...Self.maxNameBytes).contains(addition.name.utf8.count) else {
+            throw .badRequest("a member's name has 1 to \(Self.maxNameBytes) bytes")
+        }
+        guard let address = HostPort(parsing: addition.peer, defaultPort: MemberAddition.defaultPort) else {
+            throw .badRequest("peer is not an address", hint: "Write it as host:7707.")
+        }
+        let hello = try await ask(addition.name, at: address)
+        let rejoins = addition.rejoin == true && hello.name == addition.name
+        if rejoins {
+            let view = observer.clusterView()
+            try await changeMembership { membership, _ throws(AdminError) in
+                try MemberChange.removingPredecessor(of: hello, at: "\(address)", from: membership, isReachable: view.isReachable)
+            }
+        }
+        try await changeMembership { membership, consensus throws(AdminError) in
+            // A node that is refused for its log gives that log up. So its removal must be committed.
+            if rejoins, hello.clusterID != nil, consensus.committed.snapshot.state.membership != membership {
+                throw AdminError(ProposalError.changeInProgress)
+            }
+            // A node with the log of another cluster has refused to answer.
+            let next = try MemberChange.adding(addition.name, hello, at: "\(address)", to: membership)
+            try membership.checkGrowth(to: next)
+            return next
+        }
+        if hello.clusterID == nil {
+            try await awaitBeginning(of: MemberID(name: hello.name, incarnation: hello.incarnation), addition.name)
+        }
+        return membersAnswer()
+    }
+
+    func removeMember(_ name: String) async throws(AdminError) -> MembersAnswer {
+        let view = observer.clusterView()
+        let own = memberID(identity)
+        try await changeMembership { membership, consensus throws(AdminError) in
+            try MemberChange.removing(
+                name, from: membership, isReachable: view.isReachable, hasCaughtUp: { memberID($0) == own || consensus.hasCaughtUp($0) })
+        }
+        return membersAnswer()
+    }
+
+    func promoteMember(_ name: String) async throws(AdminError) -> MembersAnswer {
+        try await changeMembership { membership, consensus throws(AdminError) in
+            try MemberChange.promoting(name, in: membership, hasCaughtUp: consensus.hasCaughtUp)
+        }
+        return membersAnswer()
+    }
+
+    // MARK: - New members
+
+    /// A node that refuses the log's first entry reports that within this time.
+    private static let firstEntryTimeout = Duration.seconds(2)
+
+    /// Waits until a new, empty member has stored the log's first entry. A release that is too old cannot read it.
+    ///
+    /// - Throws: the member's reason to refuse the entry. It stays a member, and gets the entry again and again.
+    private func awaitBeginning(of member: MemberID, _ name: String) async throws(AdminError) {
+        let end = ContinuousClock.now + Self.firstEntryTimeout
+        while !peers.reachable.contains(member), .now < end, !Task.isCancelled {
+            if let refusal = peers.refusals.first(where: { $0.name == name && $0.code == PeerError.Code.notFounded.rawValue }) {
+                throw AdminError(
+                    .conflict, code: "node_refused", message: "'\(name)' is added, but refuses the cluster's log: \(refusal.message)",
+                    hint: committed.snapshot.state.settings.featureLevel.beginningHint)
+            }
+            try? await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
+    /// Asks a node that is about to become a member for its identity.
+    private func ask(_ name: String, at address: HostPort) async throws(AdminError) -> PeerHello {
+        do {
+            // The node that has passed the request on waits for six seconds. The lookup continues, so a second request has its answer.
+            return try await peers.probe(address, expecting: nil, lookupTimeout: .seconds(3))
+        } catch let error as PeerError {
+            switch error.code {
+            case .unreachable, .timeout, .foreign, .overload:
+                throw AdminError(
+                    .serviceUnavailable, code: "node_unreachable", message: "'\(name)' does not answer at \(address): \(error.message)",
+                    hint: "Start kingbus-node --name \(name) there with an empty data directory. With --join it adds itself.")
+            default:
+                throw AdminError(
+                    .conflict, code: "node_refused", message: "'\(name)' at \(address) cannot be added: \(error.message)",
+                    hint: "It must have an empty data directory, and run the same release as this node.")
+            }
+        } catch {
+            throw .unexpected(error, logger)
+        }
+    }
+
+    // MARK: - Committing a change
+
+    /// Ends a change that would change nothing.
+    private struct Unchanged: Error {}
+
+    /// After each election timeout the leader counts again which members follow it. For a moment no member has caught up then.
+    private static let catchUpTimeout = Duration.seconds(1)
+
+    /// Changes the membership, and returns once the change is committed.
+    ///
+    /// - Parameter change: gets the latest membership, and returns the next one or nil if nothing changes. It is called on the consensus
+    ///   loop, and more than once while a member has not caught up.
+    private func changeMembership(
+        _ change: @escaping @Sendable (Membership, Consensus) throws(AdminError) -> Membership?
+    ) async throws(AdminError) {
+        let end = ContinuousClock.now + Self.catchUpTimeout
+        while true {
+            do throws(AdminError) { return try await tryToChangeMembership(change) } catch {
+                guard error.code == MemberChange.notCaughtUpCode, .now < end, !Task.isCancelled else { throw error }
+            }
+            try? await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    private func tryToChangeMembership(
+        _ change: @escaping @Sendable (Membership, Consensus) throws(AdminError) -> Membership?
+    ) async throws(AdminError) {
+        let promise = consensus.makeOutcomePromise()
+        consensus.loop.execute { [consensus, origin = ChangeOrigin.current] in
+            ChangeOrigin.$current.withValue(origin) {
+                do {
+                    try consensus.changeMembership({ membership in
+                        guard let next = try change(membership, consensus) else {
+                            // The same change was proposed before. While it is not committed, it may still be lost.
+                            guard consensus.committed.snapshot.state.membership == membership else { throw ProposalError.changeInProgress }
+                            throw Unchanged()
+                        }
+                        membership = next
+                    }) { promise.succeed($0) }
+                } catch {
+                    promise.fail(error)
+                }
+            }
+        }
+        do {
+            try AdminError.check(try await promise.futureResult.get())
+        } catch let error as AdminError {
+            throw error
+        } catch let error as ProposalError {
+            throw AdminError(error)
+        } catch is Unchanged {
+            return
+        } catch {
+            throw .unexpected(error, logger)
+        }
+    }
+}
+
+extension Membership {
+    /// - Parameter next: nil if nothing changes.
+    /// - Throws: 409 if a member is added and there are ``maxMembers`` already.
+    func checkGrowth(to next: Membership?) throws(AdminError) {
+        guard let next, next.members.count > members.count, members.count >= Self.maxMembers else { return }
+        throw AdminError(
+            .conflict, code: "too_many_members",
+            message: "the cluster has \(members.count) members already, and at most \(Self.maxMembers) are possible",
+            hint: "Remove one first: kingbus-ctl members remove NAME.")
+    }
+}

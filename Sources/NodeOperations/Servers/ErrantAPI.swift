@@ -1,0 +1,143 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import Logging
+import MySQLClient
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+
+/// Servers with transactions of their own: a person covers their GTIDs, or goes on with such a server as the primary.
+struct ErrantAPI: ErrantBackend {
+    let committed: CommittedLog
+    let failover: Failover
+    let observer: ClusterObserver
+    let proposer: SettingsProposer
+    let logger: Logger
+
+    /// How long a binary log is read: shorter than kingbus-ctl waits for an answer, and than a follower waits for the leader's.
+    private static let readingTime = (toShow: Duration.seconds(7), toCover: Duration.seconds(3))
+
+    func errantAnswer(of name: String) async throws(AdminError) -> ErrantAnswer {
+        let errant = try await errantTransactions(of: try otherThanPrimary(name), among: nil, readingTime: Self.readingTime.toShow)
+        return ErrantAnswer(
+            gtidSet: "\(errant.gtids)", changingGTIDSet: "\(errant.changing)", unreadGTIDSet: "\(errant.unread)",
+            transactions: errant.listed.map {
+                ErrantTransaction(
+                    gtid: "\($0.gtid)", time: UnixTime.text($0.time), changesData: $0.changesData,
+                    summary: $0.parts.isEmpty ? "empty" : $0.parts.joined(separator: ", "))
+            })
+    }
+
+    func coverErrant(of name: String, _ request: CoverRequest) async throws(AdminError) -> CoverAnswer {
+        let (server, isForced) = (try otherThanPrimary(name), request.force == true)
+        var among: GTIDSet?
+        if let text = request.gtidSet { among = try GTIDSet(parsing: text, of: "gtid_set") }
+        await failover.awaitNewAnswer(of: name)
+        let primary = try observer.serverOverview().primaryToCover(for: server)
+        let errant = try await errantTransactions(of: server, among: among, readingTime: isForced ? nil : Self.readingTime.toCover)
+        if !isForced { try Self.checkHarmless(errant, at: name) }
+        var covered = GTIDSet()
+        do throws(NodeError) { if !errant.gtids.isEmpty { covered = try await failover.cover(errant.gtids, at: primary) } } catch {
+            throw AdminError(
+                .conflict, code: "server_refuses", message: "\(primary.name) has not committed all empty transactions: \(error)",
+                hint: "kingbus-ctl servers errant \(name) shows what is left.")
+        }
+        if !covered.isEmpty {
+            logger.change("errant transactions of \(name)", to: "covered \(covered.brief)\(isForced ? " by force" : "")")
+        }
+        // A leader may have died after the transactions were covered. The server is then let go by the next request.
+        let isAccepted = try await isForced ? errantTransactions(of: server, among: nil, readingTime: nil).gtids.isEmpty : false
+        try await proposer.change { [covered] in $0.noteCover(of: covered, at: name, isForced: isForced, releases: isAccepted) }
+        return CoverAnswer(coveredGTIDSet: "\(covered)", remainingGTIDSet: "\(errant.gtids.subtracting(covered))")
+    }
+
+    func adoptServer(_ name: String) async throws(AdminError) -> FailoverAnswer {
+        await failover.awaitNewAnswer(of: name)
+        let view = failover.view()
+        guard let server = view.settings[name], let step = view.settings.primary else { throw .unknownServer(name) }
+        guard view.settings.openPrimary?.name != name else { return FailoverAnswer(epoch: step.epoch - 1) }
+        let adoption: Adoption
+        do throws(Adoption.Refusal) { adoption = try Adoption(of: server, view) } catch { throw AdminError(error, at: name) }
+        try await proposer.commitStep(of: failover, failover.step(for: adoption))
+        logger.change("adopted server", to: name)
+        return FailoverAnswer(epoch: view.settings.openPrimary == nil ? step.epoch - 1 : step.epoch)
+    }
+
+    private func otherThanPrimary(_ name: String) throws(AdminError) -> RegisteredServer {
+        let settings = committed.snapshot.state.settings.failover
+        guard let server = settings[name] else { throw .unknownServer(name) }
+        guard settings.openPrimary?.name != name else {
+            throw AdminError(.conflict, code: "is_primary", message: "'\(name)' is the primary, so all servers get its transactions")
+        }
+        return server
+    }
+
+    private func errantTransactions(
+        of server: RegisteredServer, among: GTIDSet?, readingTime: Duration?
+    ) async throws(AdminError) -> ErrantTransactions {
+        do throws(NodeError) { return try await failover.errantTransactions(of: server, among: among, readingTime: readingTime) } catch {
+            throw AdminError(
+                .conflict, code: "server_unreachable", message: "\(server.name) cannot be asked for its transactions: \(error)",
+                hint: "kingbus-ctl servers list shows its problems.")
+        }
+    }
+
+    private static func checkHarmless(_ errant: ErrantTransactions, at name: String) throws(AdminError) {
+        let reasons = [
+            errant.changing.isEmpty ? nil : "\(errant.changing.brief) changed rows or tables",
+            errant.unread.isEmpty ? nil : "\(errant.unread.brief) cannot be read from its binary log",
+        ].compactMap(\.self)
+        guard !reasons.isEmpty else { return }
+        throw AdminError(
+            .conflict, code: "changes_data",
+            message: "the data of \(name) may differ from that of the primary: \(reasons.joined(separator: "; "))",
+            hint: "Add --force to accept the difference, also if \(name) becomes the primary. "
+                + "If \(name) has applied nothing since, Kingbus can undo the transactions: kingbus-ctl servers rejoin \(name).")
+    }
+}
+
+extension ServerOverview {
+    /// The primary at which the GTIDs of a server can be covered now.
+    ///
+    /// - Throws: 409 with the reason.
+    func primaryToCover(for server: RegisteredServer) throws(AdminError) -> RegisteredServer {
+        let name = server.name
+        guard [.member, .held].contains(server.standing) else {
+            throw AdminError(
+                .conflict, code: "change_in_progress", message: "\(name) was the primary, and Kingbus undoes what only it has",
+                hint: "kingbus-ctl servers list shows how far that is.")
+        }
+        // Its clients may take it for the primary. An adoption would then leave out the covered transactions.
+        guard view.facts[name]?.isReadOnly != false else {
+            throw AdminError(
+                .conflict, code: "server_writable", message: "\(name) accepts writes",
+                hint: "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). "
+                    + "Run on \(name): SET GLOBAL super_read_only = ON.")
+        }
+        guard let primary = settings.openPrimary, settings.primary?.step == .open, view.facts[primary.name]?.isReadOnly == false,
+            view.isPulling
+        else {
+            throw AdminError(
+                .conflict, code: "no_primary", message: "no primary can commit the empty transactions now",
+                hint: "kingbus-ctl status shows why.")
+        }
+        return primary
+    }
+}
+
+extension ClusterSettings {
+    /// - Parameter releases: whether a person has accepted all transactions that only the server had.
+    mutating func noteCover(of covered: GTIDSet, at name: String, isForced: Bool, releases: Bool) {
+        if !covered.isEmpty {
+            let text = "the GTIDs that only \(name) had are covered\(isForced ? " by force" : ""): \(covered.brief)"
+            note(HistoryEvent(.covered, text, subject: name))
+        }
+        guard releases, let server = failover[name], server.isHeldForOwnTransactions else { return }
+        // Without a reason, newer transactions are not undone without a proof.
+        _ = setStanding(.fenced, of: name, surplus: server.surplus)
+    }
+}

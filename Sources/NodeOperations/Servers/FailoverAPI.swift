@@ -1,0 +1,94 @@
+import ClusterAPI
+import HTTPTypes
+import LogFormat
+import MySQLClient
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+import ServiceLifecycle
+
+/// The change of the primary among the registered servers.
+struct FailoverAPI: FailoverBackend {
+    let committed: CommittedLog
+    let failover: Failover
+    let observer: ClusterObserver
+    let proposer: SettingsProposer
+
+    /// The pause between two checks while a request waits for another primary.
+    private static let primaryPollInterval = Duration.milliseconds(50)
+
+    func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer {
+        let deadline = ContinuousClock.now + AdminLimits.maxWait
+        while true {
+            let answer = PrimaryAnswer(committed.snapshot.state.settings.failover)
+            guard let epoch, answer.epoch <= epoch || answer.server == nil else { return answer }
+            // A stopping node still answers its requests, and must not wait for this one.
+            guard .now < deadline, !Task.isCancelled, !Task.isShuttingDownGracefully else { return answer }
+            try? await Task.sleep(for: Self.primaryPollInterval)
+        }
+    }
+
+    func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer {
+        if request.dryRun == true { return try await planFailover(request) }
+        guard let primary = committed.snapshot.state.settings.failover.primary else { throw .noServers }
+        // If the leader dies before it answers, the client sends the same request again.
+        if let epoch = request.epoch?.value, epoch != primary.epoch {
+            guard epoch &+ 1 == primary.epoch else {
+                throw AdminError(
+                    .conflict, code: "version_mismatch", message: "the primary has the epoch \(primary.epoch), not \(epoch)",
+                    hint: "It was replaced in the meantime. Check whether it has to be replaced again.")
+            }
+            return FailoverAnswer(epoch: epoch)
+        }
+        let isForced = request.force == true
+        if primary.step == .open, primary.server == request.to { return FailoverAnswer(epoch: primary.epoch - 1) }
+        if primary.step == .leaving, !isForced, request.to ?? primary.target == primary.target {
+            return FailoverAnswer(epoch: primary.epoch)
+        }
+        let overview = observer.serverOverview()
+        try overview.check(request)
+        let target = request.to ?? ""
+        let adopts = overview.decision.wouldAdopt(target)
+        guard primary.step == .open || primary.step == .leaving else {
+            try await proposer.commitStep(of: failover) { settings in
+                guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
+                return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
+            }
+            return FailoverAnswer(epoch: primary.epoch - 1)
+        }
+        let closing = FailoverDecision.Change.close(adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk)
+        try await proposer.commitStep(of: failover) { settings in
+            let now = UnixTime.now.seconds
+            guard settings.failover.primary?.epoch == primary.epoch else { return false }
+            return isForced ? closing.apply(to: &settings, epoch: primary.epoch, at: now) : settings.leavePrimary(to: target, at: now)
+        }
+        return FailoverAnswer(epoch: primary.epoch)
+    }
+
+    func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer {
+        try await proposer.change { settings in
+            guard settings.failover.primary != nil else { throw AdminError.noServers }
+            settings.failover.isAutomatic = change.automatic
+        }
+        return observer.serverOverview().answer
+    }
+
+    /// Answers what a request for another primary would do.
+    private func planFailover(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer {
+        let overview = observer.serverOverview()
+        var plan = try overview.plan(for: request)
+        // A forced change waits for no write.
+        if request.force != true, let primary = overview.settings.openPrimary {
+            do throws(NodeError) {
+                plan.writes = try await failover.runningWrites(at: primary).map {
+                    LongWrite(id: $0.id, user: $0.user, seconds: $0.seconds, rows: $0.rows, statement: $0.statement)
+                }
+            } catch { plan.warning = plan.warning ?? "the writes at the primary are not known: \(error)" }
+        }
+        var answer = FailoverAnswer(epoch: overview.settings.primary?.epoch ?? 0)
+        answer.plan = plan
+        return answer
+    }
+}

@@ -1,0 +1,243 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NIOCore
+import NodeAdmin
+import NodeBase
+import NodeFailover
+import NodeStatus
+import NodeUpstream
+
+/// Decides whether a MySQL server can be registered.
+///
+///     let admission = ServerAdmission(addition, to: settings, …)
+///     let facts = try admission.inspect { facts throws(AdminError) in try admission.check(facts, settings, log: executed) }
+struct ServerAdmission: Sendable {
+    /// The oldest version with all statements and variables that a failover uses.
+    static let minVersion = ServerVersion(8, 0, 26)
+
+    /// What is stored. The `server_uuid` is empty until the server has answered.
+    private(set) var server: RegisteredServer
+    /// The server as it is registered already; nil if it is new.
+    private let known: RegisteredServer?
+    private let url: MySQLURL
+    private let password: SecretBytes
+    /// The `server_uuid` with which the cluster serves replicas.
+    private let clusterUUID: String
+    /// The `server_uuid` of the server that the log's last events come from; empty if it is not known.
+    private let sourceUUID: String
+
+    /// - Parameter settings: has the stored password, for a server that keeps it.
+    /// - Throws: 400 if the name or the URL cannot be used.
+    init(
+        _ addition: ServerAddition, to settings: ClusterSettings, clusterUUID: String, sourceUUID: String, sealer: Sealer
+    ) throws(AdminError) {
+        let name = addition.name
+        guard (1...FailoverSettings.maxNameBytes).contains(name.utf8.count), name.utf8.allSatisfy(Self.isAllowed), name.first != "." else {
+            throw .badRequest(
+                "a server's name must have 1 to \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ ."
+                    + " The first one must not be a dot.")
+        }
+        if let zone = addition.zone, zone.utf8.count > FailoverSettings.maxNameBytes || !zone.utf8.allSatisfy(Self.isAllowed) {
+            throw .badRequest("a zone must have at most \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ .")
+        }
+        let url: MySQLURL
+        do throws(CodecError) { url = try MySQLURL(ofServer: addition.url) } catch {
+            throw .badRequest("the URL cannot be used: \(error.reason)")
+        }
+        let known = settings.failover[addition.name]
+        var sealed: [UInt8] = []
+        var password: [UInt8] = []
+        if let new = addition.password ?? url.password {
+            password = Array(new.utf8)
+            sealed = try sealer.sealPassword(password)
+        } else {
+            // Never send a stored password to a server that it was not meant for.
+            if let known, known.url == url.withoutPassword {
+                sealed = known.sealedPassword
+            } else if settings.upstream.urls.contains(url.withoutPassword) {
+                sealed = settings.upstream.sealedPassword
+            }
+            password = (try? sealer.open(sealed, label: Sealer.serverPasswordLabel)) ?? []
+        }
+        self.known = known
+        self.url = url
+        self.password = SecretBytes(password)
+        server = RegisteredServer(
+            name: addition.name, url: url.withoutPassword, sealedPassword: sealed, serverUUID: "",
+            priority: addition.priority?.value ?? known?.priority ?? RegisteredServer.defaultPriority)
+        server.zone = addition.zone ?? known?.zone ?? ""
+        self.clusterUUID = clusterUUID
+        self.sourceUUID = sourceUUID
+    }
+
+    /// Names are parts of paths, also in the settings of load balancers.
+    private static func isAllowed(_ byte: UInt8) -> Bool {
+        switch byte {
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"),
+            UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "."):
+            true
+        default: false
+        }
+    }
+
+    // MARK: - Refusals
+
+    /// - Throws: 409 if no server of this version can be registered.
+    static func checkVersion(_ text: String) throws(AdminError) {
+        let version = ServerVersion(parsing: text)
+        guard !version.isMariaDB else {
+            throw .notAdded("mariadb", "it is a MariaDB server", hint: "Only MySQL servers can be registered.")
+        }
+        guard version >= minVersion else {
+            throw .notAdded("server_version", "it runs MySQL \(text)", hint: "MySQL 8.0.26 or newer is needed.")
+        }
+    }
+
+    /// Checks whether the server can become the primary one day, and whether its transactions are those of the cluster.
+    ///
+    /// - Parameters:
+    ///   - log: the transactions that the cluster had after the server answered.
+    ///   - serverIDs: the `server_id` of the registered servers, by name.
+    /// - Throws: 409 with the reason.
+    func check(_ facts: ObservedServer, _ settings: ClusterSettings, log: GTIDSet, serverIDs: [String: UInt32]) throws(AdminError) {
+        try checkPlace(settings, serverUUID: facts.serverUUID)
+        // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
+        let becomesCandidate = settings.failover.servers.isEmpty || server.priority > 0 && known?.priority ?? 0 == 0
+        var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
+        if let other = obstacles.first(where: { $0.name == "channels" }) {
+            throw .notAdded("other_channel", other.problem, hint: other.remedy.hint(at: nil))
+        }
+        if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
+            obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))
+        }
+        guard obstacles.isEmpty else {
+            let isFit =
+                facts.findings(for: .registered, .obstacle).isEmpty && !settings.failover.servers.isEmpty && !facts.obstacles.isEmpty
+            throw .notAdded(
+                "server_settings", "it could not become the primary: \(obstacles.problems)",
+                hint: obstacles.hint(at: nil) + (isFit ? " If it is never to be the primary, add it with --priority 0." : ""))
+        }
+        if let channel = facts.channel, !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
+            throw .notAdded(
+                "other_source", "it replicates from \(channel.source), and not from the cluster",
+                hint: "Let it replicate from the cluster: kingbus-ctl attach URL --run")
+        }
+        // The primary's newest transactions are still on their way.
+        guard known == nil, !settings.failover.servers.isEmpty else { return }
+        let surplus = facts.executed.subtracting(log)
+        guard surplus.isEmpty else {
+            let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
+            throw .notAdded(
+                "own_transactions",
+                "it has transactions that the cluster does not have: \(surplus.brief)",
+                hint: isOwn
+                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. "
+                        + "If they change no data, an empty transaction with each of these GTIDs at the primary is enough instead."
+                    : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
+                        + "If the primary lacks them as well, give it a new copy of the primary's data.")
+        }
+    }
+
+    /// Checks whether there is a place for the server among the others.
+    ///
+    /// - Throws: 409 with the reason.
+    func checkPlace(_ settings: ClusterSettings, serverUUID: String) throws(AdminError) {
+        let failover = settings.failover
+        if let known = failover[server.name], known.serverUUID != serverUUID {
+            throw .notAdded(
+                "server_exists", "'\(server.name)' is another server, with the server_uuid \(known.serverUUID)",
+                hint: "Choose another name, or remove that one first: kingbus-ctl servers remove \(server.name)")
+        }
+        for other in failover.servers where other.name != server.name {
+            guard other.serverUUID != serverUUID, other.address != server.address else {
+                throw .notAdded(
+                    "server_exists", "it is registered as '\(other.name)' already",
+                    hint: "If it is another server, it must have its own address and server_uuid (the file auto.cnf in its data directory)."
+                )
+            }
+        }
+        guard failover[server.name] != nil || failover.servers.count < FailoverSettings.maxServers else {
+            throw .notAdded(
+                "too_many_servers", "there are \(failover.servers.count) already", hint: "Remove one with kingbus-ctl servers remove.")
+        }
+        guard failover.servers.isEmpty, !settings.upstream.urls.isEmpty else { return }
+        let addresses = settings.upstream.urls.compactMap { (try? MySQLURL(parsing: $0))?.address }
+        guard sourceUUID.isEmpty ? addresses.contains(server.address) : sourceUUID == serverUUID else {
+            throw .notAdded(
+                "not_upstream", "the first server must be the one that the cluster reads from now (\(addresses.joined(separator: ", ")))",
+                hint: "Add that one first. If this is the right one, read from it first: kingbus-ctl upstream switch URL")
+        }
+    }
+
+    // MARK: - At the server
+
+    /// A person waits for the answer, and the node that has passed the request on waits for six seconds.
+    private static let options: MySQLConnection.Options = {
+        var options = MySQLConnection.Options()
+        options.lookupTimeout = .seconds(2)
+        options.connectTimeoutMilliseconds = 2500
+        options.answerTimeoutMilliseconds = 1500
+        return options
+    }()
+
+    /// Asks the server about itself. If `validate` does not throw an error, the server is also set to be read-only after each restart. This blocks the
+    /// thread.
+    ///
+    /// - Returns: nil if it is registered with this URL already, and is down. Its password and priority can be changed nevertheless.
+    func inspect(_ validate: (ObservedServer) throws(AdminError) -> Void) throws(AdminError) -> ObservedServer? {
+        let connection: MySQLConnection
+        let facts: ObservedServer
+        do throws(ClientError) { connection = try MySQLConnection(to: url, password: password, options: Self.options) } catch {
+            if error.code == .unreachable || error.code == .closed, known?.url == server.url { return nil }
+            throw AdminError(error)
+        }
+        try Self.checkVersion(connection.serverVersion)
+        do throws(ClientError) { facts = try ObservedServer(of: connection) } catch { throw AdminError(error) }
+        try validate(facts)
+        do throws(ClientError) {
+            // Without it, clients could write there after a crash, although another server is the primary by then. Saving it again would hide from
+            // Kingbus what a former primary's error log has.
+            if !facts.startsReadOnly { for statement in Requirement.readOnlyStart { try connection.query(statement) } }
+            // A replica applies nothing while it waits for ACKs. The next statement would wait, too.
+            if facts.isReplicating, facts.waitsForACK {
+                try connection.query("SET PERSIST \(facts.name(of: Requirement.semiSyncSwitch)) = OFF")
+            }
+            // If a client wrote to a replica, only this replica would have the transaction. It could not become the primary any more.
+            if facts.isReplicating { try connection.query("SET GLOBAL super_read_only = ON") }
+        } catch { throw AdminError(error) }
+        return facts
+    }
+
+    /// Notes which server has answered.
+    ///
+    /// - Parameter facts: from ``inspect(_:)``.
+    mutating func identify(_ facts: ObservedServer?) { server.serverUUID = facts?.serverUUID ?? known?.serverUUID ?? "" }
+}
+
+extension MySQLURL {
+    /// `host:port`.
+    fileprivate var address: String { HostPort(host: host, port: port).description }
+}
+
+extension AdminError {
+    /// A server is not registered.
+    fileprivate static func notAdded(_ code: String, _ reason: String, hint: String) -> AdminError {
+        AdminError(.conflict, code: code, message: "the server was not added: \(reason)", hint: hint)
+    }
+
+    /// A server that is to be registered does not answer, or refuses something.
+    fileprivate init(_ error: ClientError) {
+        let reason = "\(error.endpoint): \(error.reason)"
+        switch error.code {
+        case .refused(.accessDenied): self = .notAdded("access_denied", reason, hint: "Give the right password with --password-file.")
+        case .unreachable, .closed, .silent:
+            self = .notAdded("server_unreachable", reason, hint: "The leader must reach the server. Check that it runs, and its address.")
+        case .refused, .tls, .server, .malformed, .unsupported, .interrupted:
+            self = .notAdded("server_refuses", reason, hint: error.hint ?? "Read the server's error log.")
+        }
+    }
+}

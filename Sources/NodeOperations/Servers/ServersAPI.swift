@@ -1,0 +1,155 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import Logging
+import MySQLClient
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+import NodeUpstream
+
+/// The registered MySQL servers.
+struct ServersAPI: ServersBackend {
+    let sealer: Sealer
+    let committed: CommittedLog
+    let upstream: Upstream
+    let failover: Failover
+    let observer: ClusterObserver
+    let proposer: SettingsProposer
+    let logger: Logger
+
+    func serversAnswer() -> ServersAnswer { observer.serverOverview().answer }
+
+    func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
+        _ = await proposer.waitForLevel(addition.zone == nil ? .four : .five)
+        let state = committed.snapshot.state
+        let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
+        var admission = try ServerAdmission(
+            addition, to: state.settings, clusterUUID: "\(state.serverUUID)", sourceUUID: sourceUUID, sealer: sealer)
+        // Change nothing at the server if the log cannot have it yet.
+        var trial = state.settings
+        trial.register(admission.server, at: 0)
+        do throws(ClusterSettings.LevelError) { try trial.checkLevel() } catch {
+            throw AdminError(error, observer.clusterView().obstacles(to: error.level))
+        }
+        let facts = try await inspect(admission)
+        admission.identify(facts)
+        try await proposer.change { [admission] settings in
+            try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
+            settings.register(admission.server, at: UnixTime.now.seconds)
+        }
+        logger.notice(
+            "a MySQL server was registered", metadata: ["name": "\(admission.server.name)", "address": "\(admission.server.address)"])
+        var overview = observer.serverOverview()
+        overview.view.facts[admission.server.name] = facts
+        overview.view.serverIDs[admission.server.name] = facts?.serverID
+        overview.added = admission.server.name
+        return overview.answer
+    }
+
+    /// Visits a server on a thread of its own, because each question blocks.
+    private func inspect(_ admission: ServerAdmission) async throws(AdminError) -> ObservedServer? {
+        let serverIDs = failover.watch.lastAnswers.mapValues(\.facts.serverID)
+        var thread: WorkerThread?
+        let result: Result<ObservedServer?, AdminError> = await withCheckedContinuation { continuation in
+            thread = WorkerThread { [committed] in
+                let result: Result<ObservedServer?, AdminError>
+                do throws(AdminError) {
+                    let inspect = try admission.inspect { (facts) throws(AdminError) in
+                        let state = committed.snapshot.state
+                        try admission.check(facts, state.settings, log: state.executed, serverIDs: serverIDs)
+                    }
+                    result = .success(inspect)
+                } catch { result = .failure(error) }
+                continuation.resume(returning: result)
+            }
+        }
+        thread?.join()
+        return try result.get()
+    }
+
+    func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer {
+        try await proposer.change { settings in
+            guard settings.failover[name] != nil, !settings.unregister(name) else { return }
+            throw AdminError(
+                .conflict, code: "is_primary", message: "'\(name)' is the primary, or about to become it",
+                hint: "Make another server the primary first: kingbus-ctl failover")
+        }
+        return serversAnswer()
+    }
+
+    func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer {
+        guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
+        if server.standing == .held {
+            try await proposer.commitStep(of: failover) { settings in
+                // The reason stays: it is what the person has accepted.
+                settings.failover[name]?.standing == .held
+                    && settings.setStanding(.fenced, of: name, surplus: server.surplus, reason: server.reason)
+            }
+        }
+        return serversAnswer()
+    }
+
+    // MARK: - A former primary before its start
+
+    func trimServer(_ name: String, _ content: BinlogContent) async throws(AdminError) -> TrimAnswer {
+        let (last, earlier) = (
+            try GTIDSet(parsing: content.gtidSet, of: "gtid_set"), try GTIDSet(parsing: content.earlierGTIDSet, of: "earlier_gtid_set")
+        )
+        try await proposer.propose { consensus, completion in
+            // Transactions of the former primary are not stored any more. So the log will never get those that it lacks now.
+            let log = consensus.latestState.executed
+            try consensus.changeSettings(
+                { try $0.trim(name, to: last.subtracting(log), earlier: earlier.subtracting(log)) }, completion: completion)
+        }
+        let surplus = committed.snapshot.state.settings.failover[name]?.surplus ?? GTIDSet()
+        return TrimAnswer(gtidSet: "\(surplus.intersection(last))")
+    }
+}
+
+extension GTIDSet {
+    /// - Parameter key: the field of the request that has the text.
+    /// - Throws: 400 if the text is not a GTID set.
+    init(parsing text: String, of key: String) throws(AdminError) {
+        do throws(CodecError) { self = try GTIDSet(parsing: text) } catch {
+            throw .badRequest("\"\(key)\" is not a GTID set: \(error.reason)")
+        }
+    }
+}
+
+extension ClusterSettings {
+    /// Notes which transactions a former primary may cut from its binary log before it starts.
+    ///
+    /// If the server has cut them, empty transactions get their GTIDs after its start. If it still has them, they are undone like any others.
+    ///
+    /// - Parameters:
+    ///   - surplus: the transactions in the last file that the cluster does not have.
+    ///   - earlier: the same for the files before it.
+    /// - Throws: 409 if nothing must be cut.
+    mutating func trim(_ name: String, to surplus: GTIDSet, earlier: GTIDSet) throws(AdminError) {
+        guard let server = failover[name] else { throw .unknownServer(name) }
+        func refuse(_ reason: String) -> AdminError {
+            AdminError(
+                .conflict, code: "not_trimmed", message: "'\(name)' keeps all transactions in its binary log: \(reason)")
+        }
+        guard failover.openPrimary?.name != name else { throw refuse("it is the primary, and Kingbus reads what it has in addition") }
+        switch server.standing {
+        case .left:
+            // After a crash, MySQL rolls back what is not in its binary log, also if it has reported the commit.
+            guard server.reason.isEmpty else { throw refuse("it may have reported them to clients: \(server.reason)") }
+        case .member: throw refuse("it was not the primary, or has replicated since")
+        // Its tables may have the transactions already.
+        case .fenced: throw refuse("its waiting commits were ended, so they may be in its tables")
+        case .undoing, .undone: throw refuse("its transactions are undone already")
+        case .held: throw refuse("a person has to decide about it: \(server.reason)")
+        }
+        guard failover.openPrimary != nil else { throw refuse("no server is the primary, so this one may have to become it again") }
+        guard earlier.isEmpty else {
+            throw refuse("transactions that the cluster does not have are also in an earlier file: \(earlier.brief)")
+        }
+        if !surplus.isEmpty { _ = setStanding(.left, of: name, surplus: surplus) }
+    }
+}

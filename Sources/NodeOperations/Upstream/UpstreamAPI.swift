@@ -1,0 +1,159 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import Logging
+import NIOCore
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeStatus
+import NodeUpstream
+
+/// Changes of the upstream.
+struct UpstreamAPI: UpstreamBackend {
+    let sealer: Sealer
+    let consensus: Consensus
+    let upstream: Upstream
+    let observer: ClusterObserver
+    let proposer: SettingsProposer
+    let logger: Logger
+
+    var committed: CommittedLog { consensus.committed }
+
+    func upstreamAnswer() -> UpstreamAnswer {
+        let settings = committed.snapshot.state.settings.upstream
+        let status = observer.clusterView().upstream
+        return UpstreamAnswer(
+            urls: settings.urls, version: settings.version, started: settings.isStarted, hasPassword: !settings.sealedPassword.isEmpty,
+            state: status.state, reason: status.reason)
+    }
+
+    func startUpstream() async throws(AdminError) -> UpstreamAnswer {
+        try await proposer.change { settings in
+            guard !settings.upstream.urls.isEmpty else {
+                throw AdminError(
+                    .conflict, code: "no_upstream", message: "no upstream is set",
+                    hint: "Set one with kingbus-ctl upstream set mysql://user@host:3306.")
+            }
+            try settings.checkPrimaryIsOpen()
+            settings.upstream.isStarted = true
+            settings.upstream.blocks = []
+        }
+        upstream.tryAgain()
+        return upstreamAnswer()
+    }
+
+    func stopUpstream() async throws(AdminError) -> UpstreamAnswer {
+        try await proposer.propose { consensus, completion in
+            let settings = consensus.latestState.settings
+            try settings.checkPrimaryIsOpen()
+            guard settings.upstream.isStarted else { return try consensus.changeSettings({ _ in }, completion: completion) }
+            // Events that the server still sends must not be stored after this entry. If the primary is closed next, they would be stored after that,
+            // too.
+            try consensus.changeUpstream({ settings, _ in settings.upstream.isStarted = false }, completion: completion)
+        }
+        return upstreamAnswer()
+    }
+
+    func setUpstream(_ change: UpstreamChange) async throws(AdminError) -> UpstreamAnswer {
+        try committed.snapshot.state.settings.checkUpstreamIsFree()
+        let replacement = try UpstreamReplacement(
+            by: change.urls, password: change.password, version: change.version?.value, sealer: sealer)
+        if change.force != true { try await tryUpstream(replacement) }
+        try await proposer.change { settings in
+            try settings.checkUpstreamIsFree()
+            _ = try replacement.apply(to: &settings.upstream)
+        }
+        return upstreamAnswer()
+    }
+
+    /// Checks that one of the new servers can be used, before the current one is left.
+    private func tryUpstream(_ replacement: UpstreamReplacement) async throws(AdminError) {
+        let stored = committed.snapshot.state.settings.upstream
+        guard replacement.isFor(stored), replacement.changes(stored) else { return }
+        let reasons = await upstream.reasonsNotToSwitch(to: replacement.servers, password: replacement.password(after: stored))
+        guard !reasons.isEmpty else { return }
+        throw .notChanged(reasons, advice: "To change it anyway, use --force (\"force\": true).")
+    }
+
+    // MARK: - Skipping transactions
+
+    private static let skipTimeout = Duration.seconds(5)
+
+    func skipTransactions(_ skip: UpstreamSkip) async throws(AdminError) -> UpstreamAnswer {
+        let transactions = try skip.transactions
+        let state = committed.snapshot.state
+        guard state.epoch > 0 else {
+            throw AdminError(
+                .conflict, code: "log_empty", message: "the log has no events from an upstream yet",
+                hint: "To begin after certain transactions, start the first node with --start-gtid-set.")
+        }
+        let missing = transactions.subtracting(state.executed)
+        guard !missing.isEmpty else { return upstreamAnswer() }
+        if let reason = await upstream.reasonNotToSkip(missing, isForced: skip.force == true) {
+            throw AdminError(.conflict, code: reason.code, message: reason.message, hint: reason.hint)
+        }
+        let deadline = ContinuousClock.now + Self.skipTimeout
+        while true {
+            let promise = consensus.makeOutcomePromise()
+            consensus.loop.execute { [consensus] in
+                do { try consensus.skip(missing) { promise.succeed($0) } } catch { promise.fail(error) }
+            }
+            do {
+                try AdminError.check(try await promise.futureResult.get())
+                break
+            } catch let error as AdminError {
+                throw error
+            } catch {
+                // The log can have a gap only between two transactions, and a large one is being received.
+                guard .now < deadline else {
+                    throw AdminError(
+                        .conflict, code: "in_transaction", message: "a large transaction is being received",
+                        hint: "Try again, or stop the upstream first: kingbus-ctl upstream stop.")
+                }
+                try? await Task.sleep(for: .milliseconds(20))
+            }
+        }
+        logger.change("skipped transactions", to: missing.text(upTo: GTIDSet.maxLoggedBytes))
+        upstream.tryAgain()
+        return upstreamAnswer()
+    }
+}
+
+extension UpstreamSkip {
+    /// - Throws: 400 if the text is not a GTID set, or the set is empty.
+    var transactions: GTIDSet {
+        get throws(AdminError) {
+            let set: GTIDSet
+            do throws(CodecError) { set = try GTIDSet(parsing: gtidSet) } catch {
+                throw .badRequest("\"gtid_set\" is not a GTID set: \(error.reason)")
+            }
+            guard !set.isEmpty else { throw .badRequest("\"gtid_set\" is empty", hint: "name the transactions, as uuid:1-50") }
+            return set
+        }
+    }
+}
+
+extension ClusterSettings {
+    /// - Throws: 409 if servers are registered: the primary among them is the upstream.
+    func checkUpstreamIsFree() throws(AdminError) {
+        guard let primary = failover.primary else { return }
+        throw AdminError(
+            .conflict, code: "servers_registered",
+            message: "the upstream is the primary among the registered servers, \(primary.server)",
+            hint: """
+                Make another server the primary with kingbus-ctl failover --to NAME. To change an address or a password, run \
+                kingbus-ctl servers add again.
+                """)
+    }
+
+    /// - Throws: 409 while the primary is being replaced. If the upstream were started then, the log would get transactions of the primary that is
+    ///   being replaced.
+    func checkPrimaryIsOpen() throws(AdminError) {
+        guard let primary = failover.primary, primary.step != .open else { return }
+        throw AdminError(
+            .conflict, code: "change_in_progress", message: "the primary is being replaced, which starts the upstream by itself",
+            hint: "kingbus-ctl servers list shows what that waits for.")
+    }
+}

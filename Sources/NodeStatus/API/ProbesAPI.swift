@@ -1,0 +1,44 @@
+import ClusterAPI
+import LogFormat
+import LogStore
+import NodeAdmin
+import NodeConsensus
+import NodeServing
+import Raft
+
+/// Decides whether this node is ready for replicas.
+package struct ProbesAPI: ProbesBackend {
+    private let consensus: Consensus
+    private let mysql: MySQLService
+    private let port: MySQLPort
+    private let observer: ClusterObserver
+    private let rejoins: Bool
+
+    /// - Parameter rejoins: `--rejoin`.
+    package init(consensus: Consensus, mysql: MySQLService, port: MySQLPort, observer: ClusterObserver, rejoins: Bool) {
+        self.consensus = consensus
+        self.mysql = mysql
+        self.port = port
+        self.observer = observer
+        self.rejoins = rejoins
+    }
+
+    package func reasonNotReady() -> String? {
+        let (state, identity) = (consensus.committed.snapshot.state, observer.identity)
+        if observer.isRemoved() { return "this node is not a member of the cluster: it was removed" }
+        guard consensus.hasLeader else {
+            let isMember = state.membership.members.contains { memberID($0) == memberID(identity) }
+            return isMember
+                ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
+        }
+        // Whatever starts such nodes takes a ready one for a part of the majority, and may stop another one.
+        if rejoins, !state.membership.members.contains(where: { memberID($0) == memberID(identity) && $0.role != .learner }) {
+            return "this node copies the log, and does not vote yet"
+        }
+        guard state.epoch > 0 || state.settings.upstream.urls.isEmpty else {
+            return "no events have been received from the upstream yet: \(observer.clusterView().upstream.reason ?? "connecting")"
+        }
+        guard !mysql.logins.refusesAll else { return "the passwords of the users cannot be decrypted: see the alerts" }
+        return port.isServing ? nil : "the MySQL port does not accept clients yet"
+    }
+}

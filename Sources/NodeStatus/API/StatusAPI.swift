@@ -1,0 +1,47 @@
+import ClusterAPI
+import Common
+import LogFormat
+import LogStore
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+
+/// The state of the cluster and of this node, for the API.
+package struct StatusAPI: StatusBackend {
+    /// A change of leaders takes some milliseconds. A status with no leader would then only cause alarm.
+    private static let electionTimeout = Duration.milliseconds(200)
+
+    private let consensus: Consensus
+    private let observer: ClusterObserver
+    private let sampler: Sampler
+
+    package init(consensus: Consensus, observer: ClusterObserver, sampler: Sampler) {
+        self.consensus = consensus
+        self.observer = observer
+        self.sampler = sampler
+    }
+
+    package func statusAnswer() async -> StatusAnswer {
+        let end = ContinuousClock.now + Self.electionTimeout
+        while consensus.currentRole.leader == nil, .now < end, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(10)) }
+        let snapshot = consensus.committed.snapshot
+        let state = snapshot.state
+        let role = consensus.currentRole
+        let view = observer.clusterView()
+        var answer = StatusAnswer(
+            version: kingbusVersion, featureLevel: state.settings.featureLevel.rawValue, clusterID: "\(state.clusterID)",
+            node: observer.identity.name, leader: view.leader, term: role.term,
+            commitIndex: max(role.commitIndex, state.index), appliedIndex: state.index, serverID: state.serverID,
+            serverUUID: "\(state.serverUUID)", executedGTIDSet: "\(state.executed)", purgedGTIDSet: "\(snapshot.purged)",
+            alerts: observer.allAlerts(view), members: view.members,
+            upstream: view.upstream, replicas: view.replicas, refused: view.refused)
+        answer.maintenance = state.settings.failover.maintenanceStatuses(at: UnixTime.now.seconds)
+        answer.goneReplicas = sampler.goneReplicas(view, state)
+        answer.archive = observer.archiveOverview(view)?.answer
+        return answer
+    }
+
+    package func replicasAnswer() -> ReplicasAnswer { ReplicasAnswer(replicas: observer.clusterView().replicas) }
+
+    package func samplesAnswer(after time: UInt64) -> SamplesAnswer { sampler.samplesAnswer(after: time) }
+}

@@ -1,0 +1,39 @@
+import LogFormat
+
+/// A reader, consumer, member or archive that still needs a part of the log, and how much of the log may be kept for it.
+package struct LogHolder: Hashable, Sendable {
+    /// The most bytes of the log that are kept, in addition to what the retention settings keep, for each connected reader, for each member that is
+    /// behind, and for each consumer without its own `hold_bytes`. With this limit, a reader that is stuck cannot fill the disk.
+    package static let defaultMaxBytes: UInt64 = 10 << 30
+
+    package enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
+        /// A replica or tool that is connected to the node of this name.
+        case reader
+        /// A named consumer, connected or not.
+        case consumer
+        /// A member of the cluster that does not have the rest of the log yet.
+        case member
+        /// The archive, which does not have the rest of the log yet.
+        case archive
+    }
+
+    package var kind: Kind
+    package var name: String
+    /// It needs the log from the segment with this entry on.
+    package var neededIndex: UInt64
+    /// How many bytes may be kept for it, in addition to what would be kept without it.
+    package var maxBytes: UInt64
+
+    package init(kind: Kind, name: String, neededIndex: UInt64, maxBytes: UInt64) {
+        (self.kind, self.name, self.neededIndex, self.maxBytes) = (kind, name, neededIndex, maxBytes)
+    }
+}
+
+extension LogHolder {
+    /// The archive has no limit: only a person decides that it gets a gap.
+    ///
+    /// - Parameter acceptsGap: whether a person has decided that.
+    package init(_ archive: ArchiveSettings, acceptsGap: Bool) {
+        self.init(kind: .archive, name: "archive", neededIndex: archive.archivedBelow, maxBytes: acceptsGap ? 0 : .max)
+    }
+}

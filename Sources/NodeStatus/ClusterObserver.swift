@@ -1,0 +1,346 @@
+import ClusterAPI
+import Common
+import LogFormat
+import LogStore
+import MySQLWire
+import NIOCore
+import NodeArchive
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodePeers
+import NodeResources
+import NodeServing
+import NodeUpstream
+
+/// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.
+package struct ClusterObserver: Sendable {
+    /// Where others reach this node's ports, as `host:port`.
+    package typealias Addresses = (peer: String, mysql: String, admin: String)
+
+    private let priority: Int
+    private let addresses: Addresses
+    private let log: Log
+    private let sealer: Sealer
+    private let consensus: Consensus
+    private let peers: Peers
+    private let upstream: Upstream
+    private let failover: Failover
+    private let mysql: MySQLService
+    private let diskGuard: DiskGuard
+    private let limits: ReachedLimits
+    let identity: MemberIdentity
+    let repairStatus: @Sendable () -> RepairStatus
+    /// Whether another node has confirmed that this one was removed from the cluster.
+    package let isRemoved: @Sendable () -> Bool
+    /// The certificates that the options name.
+    package let certificates = Reloadable<[CertificateDates]>([])
+    /// Set while the node refuses a changed certificate, token or secret file.
+    package let reloadAlert = Reloadable<AlertAnswer?>(nil)
+    /// It is created later, because its retention depends on the members' reports.
+    package let archiver = Reloadable<Archiver?>(nil)
+    /// The last reports of the other members.
+    package let reports = ClusterReports()
+
+    /// - Parameter priority: `--leader-priority`.
+    package init(
+        identity: MemberIdentity, priority: Int, addresses: Addresses, log: Log, sealer: Sealer, consensus: Consensus, peers: Peers,
+        upstream: Upstream, failover: Failover, mysql: MySQLService, diskGuard: DiskGuard, limits: ReachedLimits,
+        repairStatus: @escaping @Sendable () -> RepairStatus, isRemoved: @escaping @Sendable () -> Bool
+    ) {
+        self.identity = identity
+        self.priority = priority
+        self.addresses = addresses
+        self.log = log
+        self.sealer = sealer
+        self.consensus = consensus
+        self.peers = peers
+        self.upstream = upstream
+        self.failover = failover
+        self.mysql = mysql
+        self.diskGuard = diskGuard
+        self.limits = limits
+        self.repairStatus = repairStatus
+        self.isRemoved = isRemoved
+    }
+
+    private var committed: CommittedLog { consensus.committed }
+
+    /// The cluster as this node knows it, from its own state and the other members' reports.
+    package func clusterView() -> ClusterView {
+        let role = consensus.currentRole
+        let state = committed.snapshot.state
+        return ClusterView(
+            own: report(), membership: state.membership, featureLevel: state.settings.featureLevel,
+            leader: role.isLeader ? identity.name : role.leaderName,
+            heard: reports.all, refusals: peers.refusals, now: .now())
+    }
+
+    /// The registered servers as this node sees them.
+    package func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
+        ServerOverview(
+            view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(committed.snapshot.state.serverUUID)",
+            loginFailures: failover.watch.loginFailures, history: committed.snapshot.state.settings.history)
+    }
+
+    /// Nil if the cluster has no archive.
+    func archiveOverview(_ view: ClusterView) -> ArchiveOverview? {
+        ArchiveOverview(committed.snapshot.state.settings, view, at: UnixTime.now.seconds)
+    }
+
+    package func archiveAnswer() -> ArchiveAnswer { archiveOverview(clusterView())?.answer ?? ArchiveAnswer(state: .off) }
+
+    package func consumersAnswer() -> ConsumersAnswer {
+        ConsumersAnswer(clusterView(), log.catalog.segments().map(LogPart.init), committed.snapshot.state.settings)
+    }
+
+    /// The alerts of the whole cluster, and of the registered MySQL servers.
+    func allAlerts(_ view: ClusterView) -> [AlertAnswer] {
+        // Everything else that a removed node knows is out of date.
+        if isRemoved() { return [AlertAnswer(removed: identity.name)] }
+        return view.alerts + (archiveOverview(view)?.alerts ?? []) + serverOverview(view).alerts
+    }
+
+    // MARK: - This node's report
+
+    /// What this node reports to the other members.
+    package func report() -> ClusterReport {
+        let state = committed.snapshot.state
+        let role = consensus.currentRole
+        let secret = sealer.report
+        var report = ClusterReport(
+            name: identity.name, incarnation: identity.incarnation, version: kingbusVersion,
+            featureLevel: FeatureLevel.supported.rawValue, term: role.term, role: ownRole(role, state.membership),
+            priority: repairStatus().damaged.isEmpty && !secret.isWrong ? priority : 0,
+            appliedIndex: state.index,
+            commitIndex: max(role.commitIndex, state.index),
+            diskFreeBytes: diskGuard.space.freeBytes,
+            kept: (log.durableBallot, min(role.durableIndex, state.index)),
+            addresses: addresses,
+            matches: matches(role, state.membership),
+            upstream: UpstreamStatusAnswer(upstream.status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds),
+            alerts: alerts(state),
+            replicas: replicaStatuses(state), needs: logNeeds(state))
+        report.clock = UnixTime.now.seconds
+        let pull = upstream.status
+        report.canPull = pull.hasStandby && !pull.fullDisks.contains(.own)
+        report.failover = failover.report
+        report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
+        report.takesOrigin = true
+        report.secret = secret
+        report.diskMinimumBytes = diskGuard.space.minimumBytes
+        report.archive = state.settings.archive.flatMap { settings in
+            guard let archive = archiver.value?.report else { return nil }
+            let parts = archive.writing == nil ? [] : log.catalog.segments().filter { $0.firstIndex >= settings.archivedBelow }
+            return ReportedArchive(archive, settings, parts.map(LogPart.init), at: UnixTime.now.seconds)
+        }
+        report.refused = mysql.refusals.all().map { RefusedReader($0, by: identity.name) }
+        return report
+    }
+
+    private func ownRole(_ role: Consensus.Role, _ membership: Membership) -> MemberStatus.Role {
+        if role.isLeader { return .leader }
+        if role.isCandidate { return .candidate }
+        return membership.members.contains { $0.name == identity.name && $0.role == .learner } ? .learner : .follower
+    }
+
+    /// The last entry of each member's log, its own too, that the leader knows to be durable. Empty if this node is not the leader.
+    private func matches(_ role: Consensus.Role, _ membership: Membership) -> [String: UInt64] {
+        guard role.isLeader else { return [:] }
+        var matches = [identity.name: role.durableIndex]
+        for member in membership.members where member.name != identity.name { matches[member.name] = role.matches[memberID(member)] }
+        return matches
+    }
+
+    func replicaStatuses(_ state: LogState) -> [ReplicaStatus] {
+        mysql.registry.connections.filter(\.isDumping).map { connection in
+            // A connection may wait although an entry was committed just now: it has not been woken up yet.
+            let isWaiting = connection.activity == .waiting && connection.sentIndex >= state.visibleIndex && !connection.owesACK
+            var status = ReplicaStatus(
+                id: UInt64(connection.id), node: identity.name, user: connection.boundedName ?? connection.user,
+                address: connection.address,
+                serverID: connection.serverID, serverUUID: connection.serverUUID.isEmpty ? nil : connection.serverUUID,
+                state: isWaiting ? .waiting : .streaming, sentGTID: connection.sentGTID.map { "\($0)" },
+                acknowledgedGTID: connection.acknowledgedGTID.map { "\($0)" },
+                lagTransactions: isWaiting
+                    ? 0
+                    : connection.heldTransactions.map {
+                        let (received, overflow) = $0.addingReportingOverflow(connection.receivedTransactions)
+                        return overflow ? 0 : state.executed.count - min(state.executed.count, received)
+                    }, lagSeconds: isWaiting ? 0 : lagSeconds(connection), since: UnixTime.text(connection.beganAt))
+            let registered = state.settings.failover.servers.first { $0.serverUUID == connection.serverUUID }
+            status.name = registered?.name ?? (connection.reportedHost.isEmpty ? nil : connection.reportedHost)
+            if connection.boundedName != nil {
+                // It is not meant to have the whole log.
+                (status.bounded, status.lagTransactions, status.lagSeconds) = (true, nil, nil)
+                if connection.activity == .waiting { status.state = .waiting }
+            }
+            return status
+        }
+    }
+
+    /// The age of the last event that was sent to a replica, if there are more events for it.
+    private func lagSeconds(_ connection: ReplicaRegistry.Connection) -> Double? {
+        guard connection.sentTimestamp > 0 else { return nil }
+        return max(0, Double(UnixTime.now.seconds) - Double(connection.sentTimestamp))
+    }
+
+    /// The part of this node's log that its readers still need.
+    private func logNeeds(_ state: LogState) -> LogNeeds {
+        LogNeeds(
+            of: mysql.registry.connections, consumers: Set(state.settings.consumers.map(\.name)), isDiskLow: diskGuard.space.isLow,
+            at: .now()
+        )
+    }
+
+    // MARK: - This node's alerts
+
+    private func alerts(_ state: LogState) -> [AlertAnswer] {
+        var alerts: [AlertAnswer] = []
+        let isLeader = consensus.currentRole.isLeader
+        let space = diskGuard.space
+        if space.isLow {
+            alerts.append(
+                AlertAnswer(
+                    code: .diskSpace,
+                    message: "\(log.directory) has \(space.shortage)\(isLeader ? ": reading from the upstream is paused" : "")",
+                    hint: isLeader
+                        ? "Free space on that disk; reading then continues by itself."
+                        : "Free space on that disk. Once it is full, this node stores nothing more, and its replicas get nothing new."))
+        }
+        if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
+            alerts.append(
+                AlertAnswer(
+                    code: .diskStalled,
+                    message: "the disk of \(log.directory) has not finished a write for \(log.stalledNanoseconds / 1_000_000_000) s",
+                    hint: "Check the disk. The node ends after \(DiskGuard.maxStallNanoseconds / 1_000_000_000) s if it does not go on."))
+        }
+        alerts += limits.alerts()
+        alerts += certificates.value.compactMap { $0.alert(at: Int64(UnixTime.now.seconds)) }
+        if let alert = reloadAlert.value { alerts.append(alert) }
+        if let reason = mysql.definitions.recentFailure {
+            alerts.append(
+                AlertAnswer(
+                    code: .definitionsUnavailable, message: "the upstream cannot be asked for the definitions of tables: \(reason)",
+                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask get error 1053."))
+        }
+        alerts += repairStatus().damaged.map {
+            AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)
+        }
+        guard isLeader else { return alerts }
+        if upstream.status.fullDisks.contains(.others) {
+            alerts.append(
+                AlertAnswer(
+                    code: .diskSpace,
+                    message:
+                        "reading from the upstream is paused: the disks of so many members are nearly full that no majority could store more",
+                    hint: "Free space on their disks; reading then continues by itself."))
+        }
+        alerts += oneWayAlerts(state)
+        alerts += consumerAlerts(state)
+        let (status, primary) = (upstream.status, state.settings.failover.primary?.server)
+        // Ignore failures from an earlier time as the leader.
+        let failures = state.settings.upstream.isStarted ? status.failures : []
+        alerts += (failures + status.warnings).map { AlertAnswer($0, primary: primary) }
+        return alerts
+    }
+
+    /// Members that this leader hears but cannot reach. They look healthy, but get no events.
+    private func oneWayAlerts(_ state: LogState) -> [AlertAnswer] {
+        let now = NIODeadline.now()
+        let heard = reports.all
+        return peers.unreached.compactMap { unreached in
+            guard now - unreached.since > ClusterReports.maxSilence, heard[unreached.id]?.isFresh(now) == true,
+                let member = state.membership.members.first(where: { memberID($0) == unreached.id })
+            else { return nil }
+            return AlertAnswer(
+                code: .memberOneWay,
+                message:
+                    "member \(member.name) sends reports, but cannot be reached at \(unreached.address) and gets no events: \(unreached.reason)",
+                hint: "If it has moved, set its new address: kingbus-ctl members add \(member.name) HOST:PORT.")
+        }
+    }
+
+    /// Alerts for consumers that need a purged part of the log.
+    private func consumerAlerts(_ state: LogState) -> [AlertAnswer] {
+        guard let local = log.catalog.segments().first?.firstIndex else { return [] }
+        let first = state.settings.firstReadable(withLogFrom: local)
+        return state.settings.consumers.filter { $0.neededIndex < first }.map { consumer in
+            AlertAnswer(
+                code: .consumerPurged,
+                message:
+                    "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it",
+                hint:
+                    "Set the consumer up again and let it connect, or remove it with kingbus-ctl consumers remove \(consumer.name). With a higher --hold-bytes more is kept."
+            )
+        }
+    }
+
+    /// Whether no other member could lead.
+    private var isOnlyVoter: Bool {
+        let voters = committed.snapshot.state.membership.members.filter { $0.role != .learner }
+        return voters.allSatisfy { memberID($0) == memberID(identity) }
+    }
+}
+
+extension UpstreamStatusAnswer {
+    /// The upstream, as this node sees it while it leads.
+    ///
+    /// - Parameter time: seconds since 1970.
+    init(_ status: Upstream.Status, _ settings: UpstreamSettings, at now: NIODeadline, time: UInt64) {
+        let isRunning = status.state == .running
+        // While nothing is pulled, show the address of the first candidate. The reason names all of them.
+        let first = settings.urls.first.flatMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
+        let server = status.server ?? first
+        let isTakingOver = status.state == .stopped && settings.isStarted && !settings.urls.isEmpty
+        let isConnecting = status.state == .connecting && status.failures.isEmpty
+        let progress = isTakingOver ? "a new leader is taking over" : isConnecting ? "the leader is connecting to it" : nil
+        self.init(
+            state: isTakingOver ? .connecting : UpstreamState(status.state), host: server?.host, port: server?.port,
+            reason: progress ?? status.failure?.message, semiSync: status.isSemiSync,
+            missingGTIDSet: "\(status.failure?.missing ?? GTIDSet())",
+            errantGTIDSet: "\(status.failure?.errant ?? GTIDSet())", lagBytes: isRunning ? UInt64(status.pendingBytes) : nil,
+            lagSeconds: isRunning ? status.lagSeconds(at: now, time: time) : nil)
+        serverID = settings.reportedFacts["server_id"].flatMap { UInt32($0) }
+        serverUUID = settings.reportedFacts["server_uuid"]
+    }
+}
+
+extension UpstreamState {
+    fileprivate init(_ state: Upstream.State) {
+        switch state {
+        case .running: self = .running
+        case .connecting: self = .connecting
+        case .stopped: self = .stopped
+        case .blocked: self = .blocked
+        }
+    }
+}
+
+extension AlertAnswer {
+    /// The alert of a node that was removed from its cluster.
+    package init(removed name: String) {
+        self.init(
+            code: .memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
+            hint:
+                "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join. With --rejoin, restart it twice."
+        )
+    }
+
+    /// - Parameter primary: the name of the registered server that is the upstream; nil if none is registered.
+    fileprivate init(_ failure: UpstreamFailure, primary: String?) {
+        self.init(
+            code: UpstreamFailure.alertPrefix + failure.code, message: failure.message, hint: primary.map(failure.hint) ?? failure.hint)
+    }
+}
+
+extension RefusedReader {
+    fileprivate init(_ refusal: Refusals.Refusal, by node: String) {
+        let reader = refusal.reader
+        self.init(
+            node: node, user: reader.user, address: reader.address, host: refusal.host.isEmpty ? nil : refusal.host,
+            serverID: reader.serverID, serverUUID: reader.serverUUID.isEmpty ? nil : reader.serverUUID,
+            first: UnixTime.text(refusal.first), last: UnixTime.text(refusal.last), count: refusal.count, code: refusal.code,
+            reason: refusal.reason)
+    }
+}

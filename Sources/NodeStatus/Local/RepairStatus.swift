@@ -1,0 +1,25 @@
+/// What the checks of this node's log have found and replaced.
+package struct RepairStatus: Sendable {
+    package var damaged: [SegmentDamage] = []
+    /// When the last round through all closed segments ended, in seconds since 1970; nil before the first.
+    package var lastRound: UInt64?
+    /// Segments that were replaced since the process began.
+    package var replaced = 0
+
+    package init() {}
+}
+
+/// A segment that is known to be damaged and has not been replaced yet.
+package struct SegmentDamage: Hashable, Sendable {
+    /// The index of the segment entry that the segment begins with.
+    package var firstIndex: UInt64
+    package var path: String
+    /// The damage; nil if an earlier run of the process found it and this run has not checked the file yet.
+    package var reason: String?
+    /// Why it has not been replaced yet; nil before the first attempt has failed.
+    package var obstacle: String?
+
+    package init(firstIndex: UInt64, path: String, reason: String? = nil, obstacle: String? = nil) {
+        (self.firstIndex, self.path, self.reason, self.obstacle) = (firstIndex, path, reason, obstacle)
+    }
+}

@@ -1,0 +1,128 @@
+import ClusterAPI
+import FoundationEssentials
+import LogFormat
+import NodeBase
+import NodeFailover
+
+/// What a node reports to the other members once a second, for their status.
+///
+/// Members may run different releases. So new fields must be optional, and existing ones must stay.
+package struct ClusterReport: Codable, Hashable, Sendable {
+    /// The longest report as bytes.
+    static let maxBytes = 256 << 10
+
+    var name: String
+    /// Identifies the node's data directory.
+    var incarnation: UInt64
+    var version: String
+    /// The number of the highest ``FeatureLevel`` that the node supports. Release 0.1.0 does not report it.
+    var featureLevel: UInt64?
+    var term: UInt64
+    var role: MemberStatus.Role
+    /// `--leader-priority`.
+    var priority: Int
+    var appliedIndex: UInt64
+    var commitIndex: UInt64
+    var diskFreeBytes: UInt64
+    /// What the data directory must not forget: see `PeerMemory`.
+    package var ballot: UInt64
+    package var keptIndex: UInt64
+    /// Addresses, as `host:port`.
+    var peer: String
+    var mysql: String
+    var admin: String
+    /// From a leader: the last entry of each member's log that is known to be durable and equal to its own, by name. Otherwise empty.
+    var matches: [String: UInt64]
+    var upstream: UpstreamStatusAnswer
+    /// Problems of this node itself.
+    var alerts: [AlertAnswer]
+    package var replicas: [ReplicaStatus]
+    var needs: LogNeeds
+    /// Seconds since 1970 by the node's clock. Release 0.1.0 does not report it.
+    var clock: UInt64?
+    /// Release 0.1.0 does not report them.
+    var refused: [RefusedReader]?
+    /// Whether the node is connected to a semi-synchronous primary, and could pull from it at once if it led.
+    var canPull: Bool?
+    /// What the node knows about the registered MySQL servers. Releases before 0.4.0 do not report it.
+    var failover: FailoverReport?
+    /// How long the disk has not finished a write.
+    var diskStalledSeconds: Double?
+    /// Whether a change that is passed on to this node may contain its origin: see ``ForwardedChange``.
+    package var takesOrigin: Bool?
+    /// Releases that cannot change the secret do not report it.
+    var secret: SecretReport?
+    /// The free space that `--min-free` requires. Releases before 0.5.0 do not report it.
+    var diskMinimumBytes: UInt64?
+    /// Nil if the node knows no archive.
+    var archive: ReportedArchive?
+
+    /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
+    func cannotAsk(_ server: String) -> Bool {
+        guard secret?.isWrong == true, let asked = failover?.quietSeconds else { return false }
+        return asked[server] == nil
+    }
+
+    /// The highest level that both the node and this build support.
+    package var supportedLevel: FeatureLevel {
+        FeatureLevel(rawValue: min(featureLevel ?? 1, FeatureLevel.supported.rawValue)) ?? .one
+    }
+
+    /// The report as JSON. If it is longer than ``maxBytes``, it is sent without refused readers, then without the archived set, then with
+    /// fewer replicas, and then without GTID sets and alerts.
+    package func encoded() -> [UInt8] {
+        var report = self
+        while true {
+            guard let bytes = try? JSONEncoder().encode(report) else { return [] }
+            if bytes.count <= Self.maxBytes { return Array(bytes) }
+            if report.refused != nil {
+                report.refused = nil
+            } else if report.archive?.writer?.archivedGTIDSet != nil {
+                report.archive?.writer?.archivedGTIDSet = nil
+            } else if !report.replicas.isEmpty {
+                report.replicas.removeLast((report.replicas.count + 1) / 2)
+            } else if !report.upstream.missingGTIDSet.isEmpty || !report.upstream.errantGTIDSet.isEmpty || !report.alerts.isEmpty {
+                report.upstream.missingGTIDSet = ""
+                report.upstream.errantGTIDSet = ""
+                report.alerts = []
+            } else {
+                return []
+            }
+        }
+    }
+
+    /// Nil if the bytes are not a report.
+    init?(decoding bytes: [UInt8]) {
+        guard bytes.count <= Self.maxBytes, let report = try? JSONDecoder().decode(ClusterReport.self, from: Data(bytes)) else {
+            return nil
+        }
+        self = report
+    }
+}
+
+extension ClusterReport {
+    init(
+        name: String, incarnation: UInt64, version: String, featureLevel: UInt64?, term: UInt64, role: MemberStatus.Role, priority: Int,
+        appliedIndex: UInt64, commitIndex: UInt64, diskFreeBytes: UInt64, kept: (ballot: UInt64, index: UInt64),
+        addresses: (peer: String, mysql: String, admin: String), matches: [String: UInt64],
+        upstream: UpstreamStatusAnswer, alerts: [AlertAnswer], replicas: [ReplicaStatus], needs: LogNeeds
+    ) {
+        self.name = name
+        self.incarnation = incarnation
+        self.version = version
+        self.featureLevel = featureLevel
+        self.term = term
+        self.role = role
+        self.priority = priority
+        self.appliedIndex = appliedIndex
+        self.commitIndex = commitIndex
+        self.diskFreeBytes = diskFreeBytes
+        (ballot, keptIndex) = kept
+        (peer, mysql, admin) = addresses
+        self.matches = matches
+        self.upstream = upstream
+        self.alerts = alerts
+        self.replicas = replicas
+        self.needs = needs
+    }
+}

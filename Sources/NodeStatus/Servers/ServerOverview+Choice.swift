@@ -1,0 +1,89 @@
+import ClusterAPI
+import LogFormat
+import NodeAdmin
+import NodeBase
+import NodeFailover
+
+/// Which server would be the next primary and why, and what a person has decided about that.
+extension ServerOverview {
+    /// The servers that could become the next primary, the best one first.
+    var successors: [String] {
+        guard let primary = settings.primary else { return [] }
+        let candidates = decision.candidates(besides: settings.openPrimary == nil ? [] : [primary.server])
+        guard primary.step == .chosen else { return candidates }
+        return candidates.filter { $0 == primary.server } + candidates.filter { $0 != primary.server }
+    }
+
+    /// Why a server would be the next primary, or why not, as a clause.
+    ///
+    /// - Parameter next: the first of ``successors``.
+    func choice(of server: RegisteredServer, next: String?) -> String {
+        let decision = decision
+        if server.name == next {
+            return decision.reasonToPrefer(server.name, besides: Set([settings.openPrimary?.name].compactMap(\.self)))
+        }
+        if let reason = decision.reasonNotToChoose(server) { return reason }
+        let first = next ?? "another server"
+        return decision.reasons(for: first, before: server.name).map { "\($0.worse), so \(first) comes first" } ?? "\(first) is chosen"
+    }
+
+    /// What a request would do now.
+    ///
+    /// - Throws: 404 for an unknown server, 409 if no server is registered.
+    package func plan(for request: FailoverRequest) throws(AdminError) -> FailoverPlan {
+        guard settings.primary != nil else { throw .noServers }
+        if let name = request.to, settings[name] == nil { throw .unknownServer(name) }
+        var refusal: String?
+        if let name = request.to, name == settings.openPrimary?.name {
+            refusal = "\(name) is the primary already"
+        } else {
+            do throws(AdminError) { try check(request) } catch { refusal = error.message }
+        }
+        let best = successors.first
+        let next = refusal == nil ? request.to ?? best : nil
+        let isForced = request.force == true || settings.openPrimary == nil
+        let servers = settings.servers.filter { !isPrimary($0) }.map { server in
+            let obstacle = reason(not: server, isForced: isForced, isNamed: request.to == server.name)
+            let text =
+                if request.to != nil {
+                    obstacle ?? (server.name == request.to ? "it was asked for" : "it was not asked for")
+                } else if server.name == next {
+                    choice(of: server, next: best) + (obstacle.map { "; \($0), so writers may wait for it" } ?? "")
+                } else {
+                    obstacle ?? choice(of: server, next: best)
+                }
+            return ServerChoice(name: server.name, reason: text)
+        }
+        // A planned change waits until the cluster has everything, unless the primary is silent.
+        let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
+        let warning = lossRisk.map { "commits that the primary has reported to clients can be lost: \($0)" }
+        return FailoverPlan(next: next, refusal: refusal, servers: servers, warning: warning)
+    }
+
+    /// Whether a person has accepted that the primary would not be replaced now.
+    var isFailoverInMaintenance: Bool {
+        guard let primary = settings.openPrimary else { return false }
+        if settings.maintenanceOfPrimary(at: view.now) != nil { return true }
+        let others = settings.servers.filter { $0.name != primary.name && $0.priority > 0 }
+        return !others.isEmpty && others.allSatisfy { view.maintenance(of: $0.name) != nil }
+    }
+}
+
+extension FailoverSettings {
+    /// - Parameter now: seconds since 1970.
+    package func maintenanceStatuses(at now: UInt64) -> [MaintenanceStatus] {
+        maintenance.filter { now < $0.until }.map {
+            MaintenanceStatus(
+                server: $0.server.isEmpty ? nil : $0.server, since: UnixTime.text($0.since), until: UnixTime.text($0.until),
+                secondsLeft: $0.until - now, reason: $0.reason, by: $0.author.isEmpty ? nil : $0.author)
+        }
+    }
+}
+
+extension FailoverSettingsAnswer {
+    package init(_ policy: FailoverPolicy) {
+        self.init(
+            detectAfter: policy.detectSeconds, stuckAfter: policy.stuckSeconds, maxPerHour: policy.maxPerHour,
+            enableEvents: policy.enablesEvents)
+    }
+}

@@ -1,0 +1,177 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NodeAdmin
+import NodeFailover
+
+/// The registered MySQL servers as one node sees them: from its own log, its own questions to the servers, and the members' reports.
+package struct ServerOverview: Sendable {
+    package var view: FailoverDecision.View
+    var cluster: ClusterView
+    /// The `server_uuid` with which the cluster serves replicas.
+    var clusterUUID = ""
+    /// Why a new login fails, by the server's name.
+    var loginFailures: [String: ClientError] = [:]
+    /// The server that was registered just now. Its facts are from before Kingbus changed its settings.
+    package var added: String?
+    var history = History()
+
+    package var settings: FailoverSettings { view.settings }
+    package var decision: FailoverDecision { FailoverDecision(view) }
+
+    package var answer: ServersAnswer {
+        let waitsFor = cluster.failover.waitsFor
+        let successors = successors
+        let servers = settings.servers.map { server in
+            var status = status(server)
+            status.zone = server.zone.isEmpty ? nil : server.zone
+            status.isCandidate = successors.contains(server.name)
+            status.choice = isPrimary(server) ? nil : choice(of: server, next: successors.first)
+            return status
+        }
+        var answer = ServersAnswer(
+            servers: servers, primary: PrimaryAnswer(settings), automatic: settings.isAutomatic, waitsFor: waitsFor.isEmpty ? nil : waitsFor
+        )
+        answer.next = successors.first
+        answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
+        answer.settings = FailoverSettingsAnswer(settings.policy)
+        answer.maintenance = settings.maintenanceStatuses(at: view.now)
+        return answer
+    }
+
+    private func status(_ server: RegisteredServer) -> ServerStatus {
+        let facts = view.facts[server.name]
+        let reachedBy = cluster.members(reaching: server.name)
+        // The primary executes a transaction only after the log has it.
+        let log = isPrimary(server) && facts?.isReadOnly == false && !view.isBarred ? GTIDSet() : view.log
+        let role: ServerStatus.Role =
+            server.standing != .member ? .left : reachedBy.isEmpty ? .gone : isPrimary(server) ? .primary : .replica
+        return ServerStatus(
+            name: server.name, address: server.address, serverUUID: server.serverUUID, role: role,
+            standing: ServerStatus.Standing(server.standing), priority: server.priority, version: facts?.version,
+            readOnly: facts?.isReadOnly, lagSeconds: lagSeconds(of: server.name, behind: log),
+            missingGTIDSet: facts.map { "\(log.subtracting($0.executed))" },
+            surplusGTIDSet: facts.map { "\($0.executed.subtracting(view.log))" }, reachedBy: reachedBy, problems: problems(of: server))
+    }
+
+    func isPrimary(_ server: RegisteredServer) -> Bool { settings.openPrimary?.name == server.name }
+
+    /// The column of the table of requirements for a server.
+    func role(of server: RegisteredServer) -> Requirement.Role { server.priority > 0 || isPrimary(server) ? .primary : .registered }
+
+    private func lagSeconds(of name: String, behind log: GTIDSet) -> UInt64? {
+        view.facts[name].flatMap { (view.progress[name] ?? ServerProgress()).lagSeconds(of: $0, behind: log) }
+    }
+
+    /// The alerts about a server with their hints, a failure that they do not name, and advice.
+    private func problems(of server: RegisteredServer) -> [String] {
+        var problems = alerts(about: server).map {
+            "it" + $0.message.dropFirst(server.name.count) + ($0.hint.isEmpty ? "" : ". \($0.hint)")
+        }
+        if server.name != added, let failure = cluster.failover.problems[server.name], !problems.contains(where: { $0.contains(failure) }) {
+            problems.append(failure)
+        }
+        let advice = view.facts[server.name]?.findings(for: role(of: server), .advice) ?? []
+        return problems
+            + advice.map {
+                ["advice: \($0.problem).", $0.meaning, $0.remedy.hint(at: server.name)].filter { !$0.isEmpty }.joined(separator: " ")
+            }
+    }
+
+    // MARK: - A person's request for another primary
+
+    /// The longest lag of the next primary in a planned change, in seconds. Writers have to wait for that long.
+    private static let maxLag: UInt64 = 1
+
+    /// Checks whether a request can be met now.
+    ///
+    /// - Throws: 404 or 409 with the reason.
+    package func check(_ request: FailoverRequest) throws(AdminError) {
+        guard let primary = settings.primary else { throw .noServers }
+        guard settings.openPrimary != nil || request.to != nil else {
+            throw AdminError(
+                .conflict, code: "change_in_progress", message: "the primary is being replaced already",
+                hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
+        }
+        if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.facts[primary.server] == nil,
+            view.maintenance(of: primary.server) == nil || view.facts[primary.server] == nil,
+            loginFailures[primary.server] != nil || view.facts[primary.server] != nil
+        {
+            throw AdminError(
+                .conflict, code: "server_refuses", message: "Kingbus cannot make \(primary.server) read-only",
+                hint: "kingbus-ctl servers list shows why. With --force, Kingbus leaves the server as it is.")
+        }
+        var wanted = settings.servers.filter { $0.name != primary.server }
+        if let name = request.to {
+            guard let server = settings[name] else { throw .unknownServer(name) }
+            if decision.wouldAdopt(name), view.featureLevel < .five { throw AdminError(Adoption.Refusal.membersTooOld, at: name) }
+            wanted = [server]
+        }
+        let reasons = wanted.compactMap { server in
+            reason(not: server, isForced: request.force == true || settings.openPrimary == nil, isNamed: request.to != nil).map {
+                "\(server.name): \($0)"
+            }
+        }
+        guard reasons.count == wanted.count else { return }
+        throw AdminError(
+            .conflict, code: "no_candidate",
+            message: wanted.isEmpty
+                ? "no other server is registered"
+                : "no server can take the place of \(settings.openPrimary?.name ?? primary.former): "
+                    + reasons.joined(separator: "; "),
+            hint: wanted.isEmpty
+                ? "Add one with kingbus-ctl servers add."
+                : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The change goes on as before.")
+    }
+
+    func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
+        if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
+        // If the primary is lost, its clients wait anyway.
+        guard !isForced, let primary = settings.primary, view.facts[primary.server] != nil else { return nil }
+        // The server would never get the missing transactions, and writers would wait for it.
+        if let channel = view.facts[server.name]?.channel, !channel.isReceiving {
+            return "it does not receive transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)")
+        }
+        guard view.facts[server.name]?.isLocked != true else { return "it has a global read lock" }
+        guard
+            let lag = lagSeconds(of: server.name, behind: view.log), lag > Self.maxLag
+        else { return nil }
+        return "it is \(lag) s behind"
+    }
+}
+
+extension RegisteredServer {
+    /// `host:port`.
+    package var address: String { (try? MySQLURL(parsing: url)).map { HostPort(host: $0.host, port: $0.port).description } ?? "" }
+}
+
+extension ServerStatus.Standing {
+    fileprivate init(_ standing: RegisteredServer.Standing) {
+        switch standing {
+        case .member: self = .member
+        case .left: self = .left
+        case .fenced: self = .fenced
+        case .undoing: self = .undoing
+        case .undone: self = .undone
+        case .held: self = .held
+        }
+    }
+}
+
+extension PrimaryAnswer {
+    package init(_ settings: FailoverSettings) {
+        let server = settings.openPrimary
+        let step: Step =
+            switch settings.primary?.step {
+            case .open?: .open
+            case .leaving?: .leaving
+            case .closed?: .closed
+            case .chosen?: .chosen
+            case nil: .none
+            }
+        self.init(server: server?.name, address: server?.address, epoch: settings.primary?.epoch ?? 0, step: step)
+    }
+}
