@@ -105,7 +105,7 @@ extension File {
         }
     }
 
-    func writeFully(_ bytes: [UInt8], at offset: UInt64) throws(LogError) {
+    package func writeFully(_ bytes: [UInt8], at offset: UInt64) throws(LogError) {
         try writeFully(bytes.span.bytes, at: offset)
     }
 }

@@ -1,5 +1,5 @@
 import Common
-import Foundation
+import LogStore
 import MySQLClient
 import MySQLWire
 
@@ -14,6 +14,7 @@ struct SurplusCopy {
     private(set) var files: [String] = []
     private(set) var outline = SurplusOutline()
     private let target: ServerTarget
+    private let disk = RealFileSystem()
 
     /// Saves the transactions, and replaces an earlier copy of them.
     init(of gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) {
@@ -26,9 +27,13 @@ struct SurplusCopy {
             let names = try save(gtids)
             var outline = SurplusOutline()
             for (path, name) in zip(files, names) {
-                let file = try FileHandle(forReadingFrom: URL(filePath: path))
-                defer { try? file.close() }
-                var reader = OutlineReader { buffer in try file.read(upToCount: buffer.count)?.copyBytes(to: buffer) ?? 0 }
+                let file = try disk.open(path, .read)
+                var offset: UInt64 = 0
+                var reader = OutlineReader { buffer in
+                    let count = try file.read(at: offset, into: buffer)
+                    offset += UInt64(count)
+                    return count
+                }
                 try reader.forEach { transaction in
                     outline.take(transaction, in: name)
                     return true
@@ -96,7 +101,7 @@ struct SurplusCopy {
 
     /// - Returns: the server's name of each file.
     private mutating func save(_ wanted: GTIDSet) throws -> [String] {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
+        for path in [target.tools.folder, folder] { try disk.createDirectory(path) }
         let binlog = try ServerBinlog(
             at: target.url, password: target.password, wanted: .init(included: wanted), follows: false, stopper: target.tools.stopper)
         try target.checkIdentity(binlog.serverIdentity, at: target.name)
@@ -108,17 +113,18 @@ struct SurplusCopy {
         while let name = try binlog.nextFile()?.file {
             // Do not use the server's names of its files: such a name could lead out of the folder.
             let path = "\(folder)/surplus.\(String(1_000_001 + files.count).dropFirst())"
-            _ = FileManager.default.createFile(atPath: path, contents: nil, attributes: [.posixPermissions: 0o640])
-            let file = try FileHandle(forWritingTo: URL(filePath: path))
+            if try disk.exists(path) { try disk.unlink(path) }
+            let file = try disk.open(path, .create)
+            var offset: UInt64 = 0
             while case let count = try binlog.read(into: buffer), count > 0 {
                 byteCount += count
                 guard byteCount <= Self.maxBytes else {
                     throw HoldReason(server: target.name).needsCopy("it is larger than \(Self.maxBytes >> 30) GiB", savedAt: nil)
                 }
-                try file.write(contentsOf: Data(buffer[..<count]))
+                try file.writeFully(Array(buffer[..<count]), at: offset)
+                offset += UInt64(count)
             }
-            try file.synchronize()
-            try file.close()
+            try file.syncWithMetadata()
             files.append(path)
             names.append(name)
         }
@@ -132,7 +138,7 @@ struct SurplusCopy {
             HoldReason(server: target.name).failed("its binary log cannot be read: \(error.reason)", savedAt: nil)
         case let error as ClientError: ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
         case let error as CodecError: HoldReason(server: target.name).needsCopy("its binary log is damaged: \(error.reason)", savedAt: nil)
-        default: ServerTaskError(reason: "what only it has cannot be saved \(place): \(error.localizedDescription)")
+        default: ServerTaskError(reason: "what only it has cannot be saved \(place): \(error)")
         }
     }
 }
