@@ -88,9 +88,9 @@ enum TrailerTarget: Target {
         let entry = encoder.entry(.segment, term: 1, index: 1, epoch: 0, file: [], position: 0, commitIndex: 0, payload: .bytes(payload))
         state = try LogState(beginningWith: entry.header, payload: payload.span.bytes)
         state.executed = try GTIDSet(parsing: "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5:tag:7")
-        let end = TimeIndex.Place(
+        let end = SegmentIndex.Place(
             index: 2, offset: state.segment.byteCount, chain: state.chain, file: [], position: 0, formatDescription: [])
-        let index = TimeIndex(firstIndex: 1, marks: [], end: end)
+        let index = SegmentIndex(firstIndex: 1, marks: [], end: end, parts: [])
         var fields = TaggedFieldWriter()
         fields.field(1, state.encoded())
         fields.field(2, index.encoded())

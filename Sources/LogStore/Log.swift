@@ -96,7 +96,7 @@ package final class Log: Sendable {
     /// The directory for events that are too large for memory.
     package var spoolDirectory: String { DataDirectory(path: directory).spool }
 
-    package var timeIndexFiles: TimeIndexFiles { TimeIndexFiles(DataDirectory(path: directory), fileSystem) }
+    package var indexFiles: SegmentIndexFiles { SegmentIndexFiles(DataDirectory(path: directory), fileSystem) }
 
     // MARK: - Writing
 

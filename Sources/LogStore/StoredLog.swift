@@ -15,7 +15,7 @@ package struct StoredLog: Sendable {
     package let hardState: StoredHardState?
     /// The data directory.
     package var path: String { directory.path }
-    package var timeIndexFiles: TimeIndexFiles { TimeIndexFiles(directory, fileSystem) }
+    package var indexFiles: SegmentIndexFiles { SegmentIndexFiles(directory, fileSystem) }
     private let directory: DataDirectory
     private let fileSystem: any FileSystem
 

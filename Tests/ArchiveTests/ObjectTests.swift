@@ -25,6 +25,8 @@ import Testing
         let opened = try sample.archive.open(name)
         #expect(opened.end == log.starts[1] && opened.segment.startState == log.starts[0])
         #expect(opened.trailer.index?.marks.first?.gtids == log.state.executed)
+        // Release 0.5.0 can use only this form.
+        #expect(opened.trailer.index?.encoded().starts(with: "KBT1".utf8) == true)
         #expect(try areEqual(opened.file.allBytes(), log.files[0]))
         var random = SeededGenerator(seed: 1)
         for _ in 0..<20 {

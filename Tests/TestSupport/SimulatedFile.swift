@@ -28,6 +28,7 @@ package final class SimulatedFile: File {
             guard offset < UInt64(bytes.count), buffer.count > 0 else { return 0 }
             var count = min(buffer.count, bytes.count - Int(offset))
             if state.shortTransfers { count = Int.random(in: 1...count, using: &state.random) }
+            state.readBytes[inode, default: 0] += UInt64(count)
             bytes.withUnsafeBytes { buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[Int(offset)..<Int(offset) + count])) }
             return count
         }

@@ -50,6 +50,8 @@ package final class SimulatedFileSystem: FileSystem {
         /// The number of crashes. A file that was opened before the last one cannot be used.
         var generation = 0
         var operations = 0
+        /// By inodes.
+        var readBytes: [Int: UInt64] = [:]
         /// The operation at which the process dies.
         var deathAt: Int?
         var isDead = false
@@ -207,6 +209,11 @@ package final class SimulatedFileSystem: FileSystem {
     }
 
     package var operations: Int { state.withLock { $0.operations } }
+
+    /// How many bytes of a file were read since ``resetReadBytes()``.
+    package func readBytes(of path: String) -> UInt64 { state.withLock { state in state.names[path].flatMap { state.readBytes[$0] } ?? 0 } }
+
+    package func resetReadBytes() { state.withLock { $0.readBytes = [:] } }
 
     /// The bytes of a file.
     package func contents(_ path: String) -> [UInt8] {

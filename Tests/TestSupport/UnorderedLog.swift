@@ -20,6 +20,8 @@ package final class UnorderedLog {
         case sound, missing, damaged
         /// They were made from another log with the same names of segments.
         case foreign
+        /// They have the version of release 0.5.0.
+        case older
     }
 
     /// In microseconds since 1970.
@@ -58,7 +60,7 @@ package final class UnorderedLog {
     /// Overwrites the end of the first segment's last ordinary mark, so that every reader of that part fails.
     package func ruinOrdinaryMark() throws {
         let url = URL(filePath: try directory.segments[0])
-        guard let index = try SampleDirectory.timeIndex(of: url.path, markDistance: Self.markDistance),
+        guard let index = try SampleDirectory.index(of: url.path, markDistance: Self.markDistance),
             let number = index.marks.lastIndex(where: { $0.isOrdinary && $0.times != nil })
         else { return }
         var bytes = try Data(contentsOf: url)
@@ -73,7 +75,7 @@ package final class UnorderedLog {
         if FileManager.default.fileExists(atPath: folder) { try FileManager.default.removeItem(atPath: folder) }
         guard state != .missing else { return }
         let source = state == .foreign ? try UnorderedLog(seed: seed, entriesPerSegment: entriesPerSegment, delay: 1 << 40) : self
-        try source.directory.writeTimeIndexes(markDistance: Self.markDistance, into: directory.path)
+        try source.directory.writeIndexes(markDistance: Self.markDistance, withParts: state != .older, into: directory.path)
         guard state == .damaged else { return }
         for (number, name) in try FileManager.default.contentsOfDirectory(atPath: folder).sorted().enumerated() {
             let url = URL(filePath: "\(folder)/\(name)")
@@ -88,9 +90,9 @@ extension SampleDirectory {
     /// The index of a segment's file.
     ///
     /// - Parameter pieceBytes: how much of the file the builder gets at a time.
-    package static func timeIndex(of path: String, markDistance: UInt64, pieceBytes: Int = .max) throws -> TimeIndex? {
+    package static func index(of path: String, markDistance: UInt64, pieceBytes: Int = .max) throws -> SegmentIndex? {
         let bytes = [UInt8](try Data(contentsOf: URL(filePath: path)))
-        var builder = TimeIndexBuilder(markDistance: markDistance)
+        var builder = SegmentIndexBuilder(markDistance: markDistance)
         var position = 0
         while position < bytes.count {
             position += try builder.take(bytes.span.bytes.extracting(position..<position + min(pieceBytes, bytes.count - position)))
@@ -102,10 +104,12 @@ extension SampleDirectory {
     /// Writes the index of each closed segment.
     ///
     /// - Parameter other: the data directory that gets the files; nil for this one.
-    package func writeTimeIndexes(markDistance: UInt64, into other: String? = nil) throws {
-        let files = try StoredLog(directory: other ?? path).timeIndexFiles
+    package func writeIndexes(markDistance: UInt64, withParts: Bool = true, into other: String? = nil) throws {
+        let files = try StoredLog(directory: other ?? path).indexFiles
         for segment in try segments.dropLast() {
-            if let index = try Self.timeIndex(of: segment, markDistance: markDistance) { try files.write(index) }
+            guard var index = try Self.index(of: segment, markDistance: markDistance) else { continue }
+            if !withParts { index.parts = nil }
+            try files.write(index)
         }
     }
 }

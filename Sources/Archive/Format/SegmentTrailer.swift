@@ -7,7 +7,7 @@ import LogStore
 ///     u32  0x184D2A5B
 ///     u32  number of the bytes that follow
 ///     4    `KBX1`
-///     a zstd frame with tagged fields: 1, the next segment's start state; 2, the time index
+///     a zstd frame with tagged fields: 1, the next segment's start state; 2, the index, without the parts of files
 ///
 /// Readers ignore other fields, so later versions can add some.
 package struct SegmentTrailer: Sendable {
@@ -21,9 +21,9 @@ package struct SegmentTrailer: Sendable {
     /// The segment's length and end. Its `end` is the state that the next segment begins with.
     package let contents: ClosedSegment
     /// Nil if the index is of another version. Then the segment must be read from its beginning.
-    package let index: TimeIndex?
+    package let index: SegmentIndex?
 
-    init(contents: ClosedSegment, index: TimeIndex?) {
+    init(contents: ClosedSegment, index: SegmentIndex?) {
         self.contents = contents
         self.index = index
     }
@@ -31,7 +31,11 @@ package struct SegmentTrailer: Sendable {
     func encoded() -> [UInt8] {
         var fields = TaggedFieldWriter()
         fields.field(Self.stateTag, contents.end.encoded())
-        if let index { fields.field(Self.indexTag, index.encoded()) }
+        if var index {
+            // Release 0.5.0 could not use an index with them.
+            index.parts = nil
+            fields.field(Self.indexTag, index.encoded())
+        }
         return SkippableFrame.make(magic: Self.frameMagic, Self.magic + fields.bytes.withUnsafeBytes { FrameCompressor().frame(of: $0) })
     }
 
@@ -52,10 +56,10 @@ package struct SegmentTrailer: Sendable {
 
     init(fields bytes: RawSpan) throws(CodecError) {
         var fields = TaggedFieldReader(bytes)
-        var (state, index): (LogState?, TimeIndex?) = (nil, nil)
+        var (state, index): (LogState?, SegmentIndex?) = (nil, nil)
         while let value = try fields.next() {
             if fields.tag == Self.stateTag { state = try LogState(decoding: value) }
-            if fields.tag == Self.indexTag { index = try? TimeIndex(decoding: value) }
+            if fields.tag == Self.indexTag { index = try? SegmentIndex(decoding: value) }
         }
         // Readers compute the index of the next entry.
         guard let state, state.index >= state.segment.firstIndex, state.index < .max - 1 else {

@@ -29,10 +29,10 @@ package struct ObjectWriter {
     ///
     /// - Parameter known: the segment's index, if the node has it. The name needs the commit times before the upload begins, so without the
     ///   index the file is read twice.
-    package func writeSegment(_ segment: Segment, contents: ClosedSegment, index known: TimeIndex? = nil) throws(ArchiveError)
+    package func writeSegment(_ segment: Segment, contents: ClosedSegment, index known: SegmentIndex? = nil) throws(ArchiveError)
         -> SegmentName
     {
-        let built: TimeIndex? = known?.belongs(toSegmentBefore: contents.end) == true ? nil : try index(segment, contents) { _ in }
+        let built: SegmentIndex? = known?.belongs(toSegmentBefore: contents.end) == true ? nil : try index(segment, contents) { _ in }
         let times = (built ?? known)?.times
         let second: UInt64 = 1_000_000
         let name = SegmentName(
@@ -114,8 +114,8 @@ package struct ObjectWriter {
     }
 
     /// Reads and checks a whole closed segment.
-    private func index(_ segment: Segment, _ contents: ClosedSegment, _ addFrame: FrameSink) throws(ArchiveError) -> TimeIndex {
-        var builder = TimeIndexBuilder()
+    private func index(_ segment: Segment, _ contents: ClosedSegment, _ addFrame: FrameSink) throws(ArchiveError) -> SegmentIndex {
+        var builder = SegmentIndexBuilder()
         try readFrames(of: segment, 0..<contents.byteCount, &builder, addFrame)
         guard let state = builder.verifier.state, contents.ends(with: state), let index = builder.index else {
             throw damage(of: segment, "the file's entries are not those that the log continues from")
@@ -183,6 +183,6 @@ private protocol EntryChecker {
 
 extension SegmentVerifier: EntryChecker {}
 
-extension TimeIndexBuilder: EntryChecker {
+extension SegmentIndexBuilder: EntryChecker {
     fileprivate var isAtEntryEnd: Bool { verifier.isAtEntryEnd }
 }

@@ -171,7 +171,7 @@ package struct DefinitionWalk {
     private mutating func readDirectory(_ path: String) {
         guard let (log, bounds) = try? LogBounds.read(path) else { return }
         for (place, segment) in log.segments.enumerated() where segment.firstIndex <= bounds.visible {
-            readFile(segment.path, within: bounds, timeIndex: log.timeIndexFiles.index(before: log.segments.dropFirst(place + 1).first))
+            readFile(segment.path, within: bounds, timeIndex: log.indexFiles.index(before: log.segments.dropFirst(place + 1).first))
         }
     }
 
@@ -192,7 +192,7 @@ package struct DefinitionWalk {
     // MARK: - A file
 
     private mutating func readFile(
-        _ path: String, reading copy: String? = nil, within bounds: LogBounds? = nil, timeIndex: TimeIndex? = nil, isInput: Bool = true
+        _ path: String, reading copy: String? = nil, within bounds: LogBounds? = nil, timeIndex: SegmentIndex? = nil, isInput: Bool = true
     ) {
         guard done.insert(InputName.normal(path)).inserted else { return }
         log.begin(path)
@@ -203,7 +203,7 @@ package struct DefinitionWalk {
         }
     }
 
-    private mutating func read(_ input: consuming ByteInput, within bounds: LogBounds?, _ timeIndex: TimeIndex?) throws(ToolError) {
+    private mutating func read(_ input: consuming ByteInput, within bounds: LogBounds?, _ timeIndex: SegmentIndex?) throws(ToolError) {
         input.meter = meter
         var walk = FileWalk(reader: try EventReader(input), bounds: bounds, timeIndex: timeIndex)
         while !walk.isAtCommittedEnd, let header = try walk.reader.next() {

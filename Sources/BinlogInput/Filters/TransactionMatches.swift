@@ -40,7 +40,7 @@ package struct TransactionMatches {
     /// Takes all transactions of an ordinary mark, if the mark shows that none is selected, and all that the notes need to know.
     ///
     /// - Returns: false if the transactions must be read.
-    package mutating func takeUnselected(_ mark: TimeIndex.Mark) -> Bool {
+    package mutating func takeUnselected(_ mark: SegmentIndex.Mark) -> Bool {
         guard let times = mark.times else { return true }
         if mark.mayHave(since: filter.since, until: filter.until) {
             // If only some of the times fit, it is not known whether a transaction has such a time.

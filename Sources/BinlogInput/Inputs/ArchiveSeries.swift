@@ -8,7 +8,7 @@ package struct ArchivedPart {
     package let segment: Segment
     /// The state that the next segment begins with; nil for pieces.
     package let end: LogState?
-    let timeIndex: TimeIndex?
+    let timeIndex: SegmentIndex?
     /// Whether segments before it were left out, after an earlier part was returned.
     package let followsGap: Bool
     /// Opens the same bytes again. An open file holds some megabytes of memory.

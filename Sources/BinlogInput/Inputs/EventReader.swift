@@ -122,7 +122,7 @@ package struct EventReader: ~Copyable {
     /// Moves from the end of an entry to a later mark of the segment. If entries are checked, that continues there.
     ///
     /// - Parameter number: of the mark; the number of marks for the index's end.
-    mutating func skip(toMark number: Int, of index: TimeIndex) throws(ToolError) {
+    mutating func skip(toMark number: Int, of index: SegmentIndex) throws(ToolError) {
         precondition(header == nil, "the event before has not been finished")
         let count = index.end(ofMark: number - 1).offset - offset
         guard try input.skip(count) == count else { throw damage("the file ends before the entries that it had") }

@@ -52,7 +52,7 @@ package struct InputFile {
     /// Which entries may be read; nil for all.
     package var bounds: LogBounds?
     /// The index of a closed segment; nil if there is none, or if the selection cannot use one.
-    package var timeIndex: TimeIndex?
+    package var timeIndex: SegmentIndex?
     /// Whether the file is a segment outside of its data directory. Then only the file itself shows which entries are committed.
     package var isSingleSegment = false
     /// Waits for the next entries of a data directory; nil if the directory is not followed.
@@ -151,7 +151,7 @@ package final class InputFiles {
     package func next() throws(ToolError) -> InputFile? {
         switch source {
         case .server(let binlog, let url): return try nextFile(of: binlog, url)
-        case .log(let series): return try series.next().map { file($0, series.bounds, series.log.timeIndexFiles, before: series.following) }
+        case .log(let series): return try series.next().map { file($0, series.bounds, series.log.indexFiles, before: series.following) }
         case .growingLog(let growth): return try nextSegment(of: growth)
         case .archive(var series, let archive):
             defer { source = .archive(series, archive) }
@@ -248,7 +248,7 @@ package final class InputFiles {
             guard let later, later.firstIndex <= growth.bounds.visible,
                 progress.skip(segment, SegmentBase(of: segment.path), before: later, without: wanted)
             else {
-                var file = file(segment, growth.bounds, growth.timeIndexFiles, before: later)
+                var file = file(segment, growth.bounds, growth.indexFiles, before: later)
                 file.growth = growth
                 return file
             }
@@ -258,7 +258,9 @@ package final class InputFiles {
     }
 
     /// - Parameter next: the segment after it; nil for the last one.
-    private func file(_ segment: StoredLog.SegmentFile, _ bounds: LogBounds, _ indexes: TimeIndexFiles, before next: StoredLog.SegmentFile?)
+    private func file(
+        _ segment: StoredLog.SegmentFile, _ bounds: LogBounds, _ indexes: SegmentIndexFiles, before next: StoredLog.SegmentFile?
+    )
         -> InputFile
     {
         var file = InputFile(segment.path, .segment, progress)

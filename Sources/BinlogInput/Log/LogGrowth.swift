@@ -12,7 +12,7 @@ package final class LogGrowth {
     package private(set) var bounds: LogBounds
     /// The segments that ``look()`` found last, in ascending order.
     package private(set) var segments: [StoredLog.SegmentFile]
-    let timeIndexFiles: TimeIndexFiles
+    let indexFiles: SegmentIndexFiles
     private let directory: String
     private let stopper: Stopper
     /// The segment with the last visible entry, and the place in it where the next entry begins; nil for the segment's beginning.
@@ -26,7 +26,7 @@ package final class LogGrowth {
         self.directory = directory
         self.bounds = bounds
         self.stopper = stopper
-        timeIndexFiles = log.timeIndexFiles
+        indexFiles = log.indexFiles
         segments = log.segments
         first = log.segments.last { $0.firstIndex <= bounds.visible } ?? log.segments.first
         // It is not known yet how much of that segment is written, so none of its entries is visible at first.

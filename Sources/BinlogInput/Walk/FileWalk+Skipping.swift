@@ -2,9 +2,9 @@ import LogFormat
 import LogStore
 import Terminal
 
-/// The marks of a segment's ``TimeIndex`` that a walk has not passed yet.
+/// The marks of a segment's ``SegmentIndex`` that a walk has not passed yet.
 struct RemainingMarks {
-    let index: TimeIndex
+    let index: SegmentIndex
     /// The number of the next mark.
     var next = 0
 }
@@ -15,7 +15,7 @@ extension FileWalk {
     ///
     /// - Parameter skips: asked for each mark in turn, until it returns false. The mark is skipped if it returns true.
     /// - Throws: ``ToolError`` if the file is shorter than its index.
-    package mutating func skipMarks(_ skips: (TimeIndex.Mark) -> Bool) throws(ToolError) {
+    package mutating func skipMarks(_ skips: (SegmentIndex.Mark) -> Bool) throws(ToolError) {
         guard reader.offset >= nextMarkOffset, isAtEntryEnd, var remaining = marks.take() else { return }
         let (all, offset) = (remaining.index.marks, reader.offset)
         while remaining.next < all.count, all[remaining.next].place.offset < offset { remaining.next += 1 }
@@ -73,11 +73,11 @@ extension FileWalk {
     }
 }
 
-extension TimeIndexFiles {
+extension SegmentIndexFiles {
     /// The index of a closed segment; nil if its file is missing, damaged or of another log.
     ///
     /// - Parameter next: the segment after it; nil if it is the last one, which has no index.
-    func index(before next: StoredLog.SegmentFile?) -> TimeIndex? {
+    func index(before next: StoredLog.SegmentFile?) -> SegmentIndex? {
         next.flatMap { StoredLog.startState(ofSegment: $0.path) }.flatMap(index(ofSegmentBefore:))
     }
 }

@@ -65,7 +65,7 @@ package struct FileWalk: ~Copyable {
     ///   - timeIndex: that of the file, if it is a segment: see ``skipMarks(_:)``.
     ///   - split: the ``splitTransaction`` of the file before.
     package init(
-        reader: consuming EventReader, bounds: LogBounds?, progress: EntryProgress = EntryProgress(), timeIndex: TimeIndex? = nil,
+        reader: consuming EventReader, bounds: LogBounds?, progress: EntryProgress = EntryProgress(), timeIndex: SegmentIndex? = nil,
         continuing split: SplitTransaction? = nil
     ) {
         let path = reader.path

@@ -106,9 +106,9 @@ public struct SegmentVerifier: Sendable {
     public var byteCount: UInt64 { offset + UInt64(cut.count) }
 
     /// The place after the last whole entry; nil before the first, and inside a transaction.
-    var placeOutsideTransaction: TimeIndex.Place? {
+    var placeOutsideTransaction: SegmentIndex.Place? {
         guard let state, state.openRun == nil else { return nil }
-        return TimeIndex.Place(
+        return SegmentIndex.Place(
             index: state.index + 1, offset: state.segment.byteCount, chain: state.chain, file: state.file, position: state.position,
             formatDescription: state.formatDescription)
     }

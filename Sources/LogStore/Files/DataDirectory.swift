@@ -6,7 +6,7 @@ struct DataDirectory: Hashable, Sendable {
     var identity: String { "\(path)/identity" }
     var hardState: String { "\(path)/hardstate" }
     var segments: String { "\(path)/segments" }
-    var timeIndexes: String { "\(path)/index" }
+    var indexes: String { "\(path)/index" }
     var spool: String { "\(path)/spool" }
 
     static let segmentSuffix = ".binlog"

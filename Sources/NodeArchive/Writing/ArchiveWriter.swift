@@ -231,7 +231,7 @@ struct ArchiveWriter {
 
     private mutating func uploadSegment(_ settings: ArchiveSettings) throws {
         let (segment, contents) = try closedSegment(settings)
-        let index = host.log.timeIndexFiles.index(ofSegmentBefore: contents.end)
+        let index = host.log.indexFiles.index(ofSegmentBefore: contents.end)
         stored[segment.firstIndex] = try objectWriter(settings).writeSegment(segment, contents: contents, index: index)
         progress.stage = .stored
     }

@@ -20,7 +20,7 @@ package final class MySQLService: Sendable {
     let committed: CommittedLog
     let catalog: SegmentCatalog
     let files: BinlogFiles
-    package let timeIndexes: TimeIndexes
+    package let indexes: SegmentIndexCache
     let logger: Logger
     package let tls: Reloadable<NIOSSLContext>
     let hostname: String
@@ -50,7 +50,7 @@ package final class MySQLService: Sendable {
     /// - Parameter handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
     package init(
         handshake: ServerHandshake.Configuration?, committed: CommittedLog, catalog: SegmentCatalog, tls: NIOSSLContext, hostname: String,
-        port: UInt16, logins: Logins, budget: ServingBudget, timeIndexFiles: TimeIndexFiles? = nil,
+        port: UInt16, logins: Logins, budget: ServingBudget, indexFiles: SegmentIndexFiles? = nil,
         workers: DumpWorkers = DumpWorkers(), logger: Logger
     ) {
         self.handshake = Mutex(handshake)
@@ -64,10 +64,10 @@ package final class MySQLService: Sendable {
         self.workers = workers
         self.logger = logger
         definitions = Definitions(logger: logger)
-        timeIndexes = TimeIndexes(files: timeIndexFiles, catalog: catalog, committed: committed) { error in
+        indexes = SegmentIndexCache(files: indexFiles, catalog: catalog) { error in
             logger.warning("a file of the time index cannot be changed: \(error)")
         }
-        files = BinlogFiles { error in
+        files = BinlogFiles(indexes) { error in
             catalog.suspect(error)
             logger.error("the log cannot be read to find the upstream's binlog files in it: \(error)")
         }
@@ -153,11 +153,11 @@ package final class MySQLService: Sendable {
 
     private func cutSearch(in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
         guard let archive, let settings = snapshot.state.settings.archive else {
-            return CutSearch(catalog, snapshot, timeIndexes, isOver: isOver)
+            return CutSearch(catalog, snapshot, indexes, isOver: isOver)
         }
         // A client of the API waits for ten seconds, and should learn that the store does not answer.
         let limits = StoreLimits(idleMilliseconds: 4000, retryMilliseconds: 3000)
-        return CutSearch(catalog, snapshot, timeIndexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
+        return CutSearch(catalog, snapshot, indexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
     }
 
     /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone.

@@ -69,7 +69,7 @@ final class LogCursor {
         format = checkpoint.format
         checksum = checkpoint.checksum
         fileHead = checkpoint.fileHead
-        hasReadHead = start.awaited?.end == nil
+        hasReadHead = checkpoint.hasReadHead
     }
 
     /// Whether ``segment`` is read from the archive, so that reading blocks on its store.
@@ -158,6 +158,7 @@ final class LogCursor {
         names = ServedNames(next.startState)
         format = next.startState.formatDescription
         checksum = next.startState.checksum
+        hasReadHead = true
     }
 
     // MARK: - Events

@@ -54,7 +54,10 @@ struct ReplicaStart {
                 guard first.start.isComparable(to: target), first.start.isAtOrAfter(target) else { throw failure }
                 throw Archived()
             }
-            let checkpoint = place.end ?? known(files.checkpoints.last(before: place))
+            // A reader with GTIDs may get the file's PREVIOUS_GTIDS, which a mark does not have.
+            let mark = request.held == nil ? files.mark(before: place, through: snapshot.visibleIndex) : nil
+            let checkpoint =
+                place.end ?? [mark, known(files.checkpoints.last(before: place))].compactMap(\.self).max { $0.index < $1.index }
             try self.init(request, in: place.segment, from: supply, at: checkpoint, awaiting: place)
         } else if let held = request.held {
             guard snapshot.purged.isSubset(of: held) else { throw DumpFailure.purged(snapshot.purged.subtracting(held), held: held) }

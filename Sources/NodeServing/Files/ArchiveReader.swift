@@ -79,10 +79,6 @@ extension ArchivedSegment {
     /// The places inside the segment at which a dump can begin, ascending.
     var checkpoints: [DumpCheckpoint] {
         guard let index = trailer.index else { return [] }
-        return index.marks.indices.dropFirst().compactMap { number in
-            let state = index.state(atMark: number, after: segment.startState)
-            // A dump must see a FORMAT_DESCRIPTION itself to make the PREVIOUS_GTIDS after it.
-            return state.isAfterFormat ? nil : DumpCheckpoint(state, in: segment, at: index.marks[number].place.offset)
-        }
+        return index.marks.indices.compactMap { DumpCheckpoint(mark: $0, of: index, in: segment) }
     }
 }

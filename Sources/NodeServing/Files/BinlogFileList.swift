@@ -1,3 +1,4 @@
+import LogFormat
 import MySQLWire
 import NodeBase
 
@@ -11,7 +12,7 @@ struct BinlogFileList {
     private var indexes: [[UInt8]: Int] = [:]
 
     /// Appends events that may belong to the last file. A gap in the file consists of transactions that an operator has skipped.
-    mutating func append(_ part: SegmentIndex.Part) {
+    mutating func append(_ part: FilePart) {
         if let last = files.last.flatMap({ $0 }), last.name == part.file, part.start >= last.byteCount {
             files[files.count - 1]?.byteCount = part.end
         } else {

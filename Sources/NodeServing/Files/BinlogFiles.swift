@@ -10,7 +10,7 @@ import NodeConsensus
 /// All names are those that readers see (``ServedNames``). In a log that an older release began, two files may have the same name, because
 /// another server became the primary. Then the newer file counts.
 ///
-/// Nothing of this is stored. The headers of a segment's entries are read when they are first needed, and the result stays in memory.
+/// The answers follow from the ``FilePart``s of the segments, which the ``SegmentIndexCache`` reads when they are first needed.
 final class BinlogFiles: Sendable {
     /// Where a dump by file and position begins.
     struct Place: Sendable {
@@ -25,6 +25,17 @@ final class BinlogFiles: Sendable {
         var isNextEvent = false
         /// The log's end, if nothing before it has to be read.
         var end: DumpCheckpoint?
+
+        /// Whether a reader gets everything after this place if its dump begins with an entry of the segment.
+        ///
+        /// - Parameter start: the position of the next event there.
+        func isReached(fromEntry index: UInt64, at start: UpstreamPosition) -> Bool {
+            if index <= firstIndex { return true }
+            // From the first entry on, there are only events of the same file up to the place. A file that begins after that entry is a later
+            // one with the same name.
+            return !isNextEvent && start.file == position.file && start.offset <= position.offset
+                && start.offset > BinlogDumpGTIDCommand.firstEventPosition
+        }
     }
 
     struct File: Hashable, Sendable {
@@ -35,7 +46,7 @@ final class BinlogFiles: Sendable {
         var byteCount: UInt64
     }
 
-    /// Thrown if more than ``maxReadBytes`` of a segment has to be read for an answer.
+    /// Thrown if more than ``maxReadBytes`` of a segment may have to be read for an answer.
     struct Unread: Error {
         var segment: Segment
         var visibleIndex: UInt64
@@ -45,14 +56,19 @@ final class BinlogFiles: Sendable {
     static let maxReadBytes: UInt64 = 2 << 20
 
     let checkpoints: DumpCheckpoints
-    private let walks: SegmentIndexCache
+    private let indexes: SegmentIndexCache
+    private let readers: FilePartReaders
     private let onFailure: @Sendable (any Error) -> Void
 
     /// - Parameter onFailure: called on any thread when a segment cannot be read and its files are listed without it.
-    init(checkpoints: DumpCheckpoints = DumpCheckpoints(), onFailure: @escaping @Sendable (any Error) -> Void = { _ in }) {
+    init(
+        _ indexes: SegmentIndexCache, checkpoints: DumpCheckpoints = DumpCheckpoints(),
+        onFailure: @escaping @Sendable (any Error) -> Void = { _ in }
+    ) {
+        self.indexes = indexes
         self.checkpoints = checkpoints
         self.onFailure = onFailure
-        walks = SegmentIndexCache(onFailure: onFailure)
+        readers = FilePartReaders(indexes, onFailure: onFailure)
     }
 
     // MARK: - Places
@@ -67,8 +83,33 @@ final class BinlogFiles: Sendable {
     /// - Throws: ``DumpFailure`` with MySQL's error if there is no such place; ``LogError`` if the log cannot be read; ``Unread`` if much
     ///   has to be read first: call ``read(_:then:)``, and then this function again.
     func find(_ target: UpstreamPosition, in segments: [Segment], _ snapshot: CommittedLog.Snapshot, canWait: Bool) throws -> Place {
+        readers.forgetFailures(before: segments[0])
+        let visible = snapshot.visibleIndex
+        return try Self.find(target, in: segments, snapshot, canWait: canWait) { segment in
+            guard indexes.knownParts(of: segment, through: visible).unreadBytes > Self.maxReadBytes else {
+                return try indexes.readParts(of: segment, through: visible)
+            }
+            throw readers.takeFailure(of: segment) ?? Unread(segment: segment, visibleIndex: visible)
+        }
+    }
+
+    /// The last mark in a closed segment's index file from which a dump reaches a place; nil if there is none. It reads that file.
+    func mark(before place: Place, through visible: UInt64) -> DumpCheckpoint? {
+        guard let index = indexes.stored(place.segment, through: visible) else { return nil }
+        var names = ServedNames(place.segment.startState)
+        for (number, mark) in index.marks.enumerated().reversed() {
+            let start = UpstreamPosition(file: names.name(of: mark.place.file), offset: mark.place.position)
+            guard place.isReached(fromEntry: mark.place.index, at: start) else { continue }
+            if let checkpoint = DumpCheckpoint(mark: number, of: index, in: place.segment) { return checkpoint }
+        }
+        return nil
+    }
+
+    private static func find(
+        _ target: UpstreamPosition, in segments: [Segment], _ snapshot: CommittedLog.Snapshot, canWait: Bool,
+        parts: (Segment) throws -> [FilePart]
+    ) throws -> Place {
         guard target.offset >= BinlogDumpGTIDCommand.firstEventPosition else { throw DumpFailure.positionTooLow }
-        walks.keep(segments)
         let end = snapshot.binlogEnd
         var place = Place(segment: segments[segments.count - 1], firstIndex: snapshot.visibleIndex + 1, position: target)
         // A node that has just started, or runs an older release, may have shown a position inside an incomplete transaction as the end.
@@ -101,7 +142,7 @@ final class BinlogFiles: Sendable {
                 continue
             }
             isFirst = false
-            if let found = try find(target, in: segment, &next, snapshot) { return found }
+            if let found = try find(target, in: segment, parts(segment), &next, snapshot) { return found }
         }
         guard canWait, next == nil, target.isComparable(to: end), target.isAtOrAfter(end) else { throw DumpFailure.unknownFile }
         return place
@@ -120,22 +161,21 @@ final class BinlogFiles: Sendable {
         let ordered = checkpoints.filter { $0.position.isComparable(to: target) }
         let earlier = ordered.prefix { !$0.position.isAtOrAfter(target) }
         let later = ordered.dropFirst(earlier.count).first { $0.position != target }
-        let files = BinlogFiles(checkpoints: DumpCheckpoints(Array(earlier)))
         // Not the last one: a target shortly after a file's end is only known by the events before it.
-        if let first = earlier.dropLast().last { files.walks.skip(segment, to: first) }
+        var found = FileParts(after: segment.startState, next: earlier.dropLast().last.map { ($0.index, $0.offset) })
         let snapshot = CommittedLog.Snapshot(state: next, visibleIndex: later.map { $0.index - 1 } ?? next.index, purged: GTIDSet())
-        try files.walks.read(segment, through: snapshot.visibleIndex)
-        let place = try files.find(target, in: [segment], snapshot, canWait: false)
-        return (place, files.checkpoints.last(before: place))
+        try found.read(segment, through: snapshot.visibleIndex)
+        let place = try find(target, in: [segment], snapshot, canWait: false) { _ in found.parts }
+        return (place, earlier.last { place.isReached(fromEntry: $0.index, at: $0.position) })
     }
 
     /// - Parameter next: the next position that the log has in the target's file after this segment; set to the one in the segment.
     /// - Returns: nil if an older segment may have the target, or none.
-    private func find(
-        _ target: UpstreamPosition, in segment: Segment, _ next: inout UInt64?, _ snapshot: CommittedLog.Snapshot
+    private static func find(
+        _ target: UpstreamPosition, in segment: Segment, _ parts: [FilePart], _ next: inout UInt64?, _ snapshot: CommittedLog.Snapshot
     ) throws -> Place? {
         let (state, end) = (snapshot.state, snapshot.binlogEnd)
-        for part in try parts(of: segment, through: snapshot.visibleIndex).reversed() {
+        for part in parts.reversed() {
             // This part belongs to another file, or to an older one with the same name. A gap inside a file is not an error: an operator has skipped
             // transactions there.
             if let next, part.file != target.file || part.end > next { throw DumpFailure.unknownFile }
@@ -169,20 +209,12 @@ final class BinlogFiles: Sendable {
         return Place(segment: segment, firstIndex: segment.firstIndex, position: target, isNextEvent: true)
     }
 
-    private func parts(of segment: Segment, through visible: UInt64) throws -> [SegmentIndex.Part] {
-        guard walks.unreadBytes(of: [segment], through: visible) > Self.maxReadBytes else {
-            return try walks.read(segment, through: visible).parts
-        }
-        if let failure = walks.takeFailure(of: segment) { throw failure }
-        throw Unread(segment: segment, visibleIndex: visible)
-    }
-
     /// Whether an event begins or ends at `position`, which is shortly after a file's first event.
     ///
     /// A reader may know the end of the PREVIOUS_GTIDS from a time when the file had no other event. The upstream's own PREVIOUS_GTIDS may
     /// be smaller. Then this position may be inside an event.
-    private func isEvent(
-        at position: UInt64, after opening: SegmentIndex.Opening, in segment: Segment, _ snapshot: CommittedLog.Snapshot
+    private static func isEvent(
+        at position: UInt64, after opening: FilePart.Opening, in segment: Segment, _ snapshot: CommittedLog.Snapshot
     ) throws -> Bool {
         var reader = SegmentReader(segment: segment, at: opening.event.offset, index: opening.event.index)
         var place = opening.event.position
@@ -201,8 +233,8 @@ final class BinlogFiles: Sendable {
 
     /// Whether a part ends with the ROTATE that leads to `target`, and the log has nothing of that file, because the upstream began it and then died
     /// or was restarted. A reader at this position gets the next events of the log.
-    private func leads(
-        _ part: SegmentIndex.Part, to target: UpstreamPosition, in segment: Segment, _ snapshot: CommittedLog.Snapshot
+    private static func leads(
+        _ part: FilePart, to target: UpstreamPosition, in segment: Segment, _ snapshot: CommittedLog.Snapshot
     ) throws -> Bool {
         guard target.offset == BinlogDumpGTIDCommand.firstEventPosition, target.isInNextFile(after: part.file) else { return false }
         var reader = SegmentReader(segment: segment, at: part.last.offset, index: part.last.index)
@@ -222,7 +254,7 @@ final class BinlogFiles: Sendable {
     }
 
     /// The header of the next event in the current entry.
-    private func nextEvent(_ reader: inout SegmentReader) throws -> EventHeader {
+    private static func nextEvent(_ reader: inout SegmentReader) throws -> EventHeader {
         let count = try reader.fillPayload(atLeast: EventHeader.byteCount)
         let header = try EventHeader(decoding: reader.payload(count))
         guard UInt64(header.eventLength) <= reader.payloadRemaining else {
@@ -235,7 +267,7 @@ final class BinlogFiles: Sendable {
     ///
     /// - Parameter completion: called on any thread.
     func read(_ unread: Unread, then completion: @escaping @Sendable () -> Void) {
-        walks.read(unread.segment, through: unread.visibleIndex, keepsFailure: true, then: completion)
+        readers.read(unread.segment, through: unread.visibleIndex, keepsFailure: true, then: completion)
     }
 
     // MARK: - The list
@@ -244,33 +276,32 @@ final class BinlogFiles: Sendable {
     ///
     /// For segments that have not been read yet, it has all names but not all sizes; see ``readAll(_:_:then:)``.
     func files(in segments: [Segment], _ snapshot: CommittedLog.Snapshot) -> [File] {
-        walks.keep(segments)
         let (visible, end) = (snapshot.visibleIndex, snapshot.binlogEnd)
         if !mustReadLong(segments, snapshot) {
-            for segment in segments { do { try walks.read(segment, through: visible) } catch { onFailure(error) } }
+            for segment in segments { do { try indexes.readParts(of: segment, through: visible) } catch { onFailure(error) } }
         }
         var list = BinlogFileList()
         for (index, segment) in segments.enumerated() {
-            let walk = walks.known(segment)
-            for part in walk.parts { list.append(part) }
-            guard walk.unreadBytes(of: segment, through: visible) > 0 else { continue }
-            if walk.parts.isEmpty { list.append(segment.start) }
+            let known = indexes.knownParts(of: segment, through: visible)
+            for part in known.parts { list.append(part) }
+            guard known.unreadBytes > 0 else { continue }
+            if known.parts.isEmpty { list.append(segment.start) }
             let isLast = index == segments.count - 1
             if let end = isLast ? end : segment.end(before: segments[index + 1]) { list.fill(to: end, logBytes: segment.byteCount) }
         }
         return list.files(endingAt: end)
     }
 
-    /// Whether the sizes of all files need so much reading that an event loop should not do it.
+    /// Whether the sizes of all files may need so much reading that an event loop should not do it.
     func mustReadLong(_ segments: [Segment], _ snapshot: CommittedLog.Snapshot) -> Bool {
-        walks.unreadBytes(of: segments, through: snapshot.visibleIndex) > Self.maxReadBytes
+        segments.reduce(0) { $0 + indexes.knownParts(of: $1, through: snapshot.visibleIndex).unreadBytes } > Self.maxReadBytes
     }
 
     /// Reads what is needed for the sizes of all files, on another thread, and once for all clients that ask.
     ///
     /// - Parameter completion: called on any thread.
     func readAll(_ segments: [Segment], _ snapshot: CommittedLog.Snapshot, then completion: @escaping @Sendable () -> Void) {
-        walks.readAll(segments, through: snapshot.visibleIndex, then: completion)
+        readers.readAll(segments, through: snapshot.visibleIndex, then: completion)
     }
 }
 

@@ -20,6 +20,8 @@ struct DumpCheckpoint: Sendable {
     var checksum: ChecksumAlgorithm
     /// The PREVIOUS_GTIDS with which the file begins; nil if it is not known.
     var fileHead: [UInt8]?
+    /// Whether ``fileHead`` is the same as for a dump that began with the segment.
+    var hasReadHead = true
 }
 
 extension DumpCheckpoint {
@@ -34,12 +36,22 @@ extension DumpCheckpoint {
         executed = state.executed
         format = state.formatDescription
         checksum = state.checksum
+        hasReadHead = offset == segment.firstEntryOffset
+    }
+
+    /// The place of a mark of the segment's index; nil for the first mark, which saves nothing, and if no dump can begin there.
+    init?(mark number: Int, of index: SegmentIndex, in segment: Segment) {
+        let state = index.state(atMark: number, after: segment.startState)
+        // A dump must see a FORMAT_DESCRIPTION itself to make the PREVIOUS_GTIDS after it.
+        guard number > 0, !state.isAfterFormat else { return nil }
+        self.init(state, in: segment, at: index.marks[number].place.offset)
     }
 }
 
 /// Places that dumps have passed, and at which later dumps can begin.
 ///
-/// Without them, each dump would begin at the start of its segment, and read up to 1 GiB that its reader already has.
+/// Without them, each dump would begin at the start of its segment, and read up to 1 GiB that its reader already has. The marks of an
+/// index cannot replace them: the last segment has no index file, and a mark lacks the ``DumpCheckpoint/fileHead``.
 final class DumpCheckpoints: Sendable {
     /// Each may keep a GTID set in memory.
     private static let maxCount = 16
@@ -47,12 +59,9 @@ final class DumpCheckpoints: Sendable {
     /// Bytes of a segment's file between two places.
     let distance: UInt64
     /// Ascending.
-    private let list: Mutex<[DumpCheckpoint]>
+    private let list = Mutex<[DumpCheckpoint]>([])
 
-    init(_ known: [DumpCheckpoint] = [], distance: UInt64 = 16 << 20) {
-        list = Mutex(known)
-        self.distance = distance
-    }
+    init(distance: UInt64 = SegmentIndexBuilder.defaultMarkDistance) { self.distance = distance }
 
     /// Keeps a place, unless there is another one near it or there are enough newer ones.
     func note(_ checkpoint: DumpCheckpoint) {
@@ -76,12 +85,7 @@ final class DumpCheckpoints: Sendable {
 
     /// The last place from which a reader gets everything after the place that it asked for.
     func last(before place: BinlogFiles.Place) -> DumpCheckpoint? {
-        last(in: place.segment) { checkpoint in
-            if checkpoint.index <= place.firstIndex { return true }
-            // From the first entry on, there are only events of the same file up to the place.
-            return !place.isNextEvent && checkpoint.position.file == place.position.file
-                && checkpoint.position.offset <= place.position.offset
-        }
+        last(in: place.segment) { place.isReached(fromEntry: $0.index, at: $0.position) }
     }
 
     private func last(in segment: Segment, where isBefore: (DumpCheckpoint) -> Bool) -> DumpCheckpoint? {

@@ -27,7 +27,7 @@ package struct CutSearch: Sendable {
 
     private let segments: [Segment]
     private let snapshot: CommittedLog.Snapshot
-    private let indexes: TimeIndexes
+    private let indexes: SegmentIndexCache
     /// The archive's segments before the node's first one; nil if there are none, or if some are missing in between.
     private let archive: (settings: ArchiveSettings, open: @Sendable () throws -> ArchiveStore)?
     private let isOver: @Sendable () -> Bool
@@ -36,7 +36,7 @@ package struct CutSearch: Sendable {
     ///   - archive: opens the store of the snapshot's archive, if the search needs it; nil to search only the node's log.
     ///   - isOver: asked after each step of making an index. If it returns true, the search throws ``Interruption``.
     package init(
-        _ catalog: SegmentCatalog, _ snapshot: CommittedLog.Snapshot, _ indexes: TimeIndexes,
+        _ catalog: SegmentCatalog, _ snapshot: CommittedLog.Snapshot, _ indexes: SegmentIndexCache,
         archive: (@Sendable () throws -> ArchiveStore)? = nil, isOver: @escaping @Sendable () -> Bool = { false }
     ) {
         segments = catalog.segments().filter { $0.firstIndex <= snapshot.visibleIndex }

@@ -23,7 +23,7 @@ package struct FoundTransaction: Sendable {
 /// A segment whose transactions can be read mark by mark.
 struct IndexedSegment {
     let segment: Segment
-    let index: TimeIndex
+    let index: SegmentIndex
     /// Later entries are not read.
     let visibleIndex: UInt64
 

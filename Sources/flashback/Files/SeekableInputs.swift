@@ -12,7 +12,7 @@ final class SeekableInput {
     /// Whether the file is a segment outside of its data directory. Only the file itself shows then which of its entries are committed.
     let isSingleSegment: Bool
     let bounds: LogBounds?
-    let timeIndex: TimeIndex?
+    let timeIndex: SegmentIndex?
     let progress: EntryProgress
     private var file: SeekableFile?
     /// Nil unless the file is a segment of an archive.

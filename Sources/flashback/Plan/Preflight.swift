@@ -165,7 +165,7 @@ struct Preflight: ~Copyable {
     /// Takes the transactions of an ordinary mark without reading them, if they are kept and nothing depends on them.
     ///
     /// - Returns: false if they must be read.
-    private mutating func takeUnselected(_ mark: TimeIndex.Mark) -> Bool {
+    private mutating func takeUnselected(_ mark: SegmentIndex.Mark) -> Bool {
         // After the first change that is undone, each later one may be a conflict. A rewind looks into compressed transactions that are kept.
         // Entries without transactions are read, because a block of the plan may continue after them.
         guard planner.undone.isEmpty, !options.rewinds, !options.mustBeTail, mark.times != nil,

@@ -9,7 +9,7 @@ extension Segment {
     /// - Parameter take: gets them in order, after they were checked as far as possible.
     /// - Returns: the log's state at the end, and the highest commit time in microseconds since 1970; nil if there is no transaction.
     func readChecked(_ take: (RawSpan) throws(ToolError) -> Void) throws(ToolError) -> (end: LogState, latest: UInt64?) {
-        var builder = TimeIndexBuilder()
+        var builder = SegmentIndexBuilder()
         var input = ByteInput(path: path, of: file, size: byteCount)
         while true {
             let count = try input.fill(atLeast: 1)

@@ -123,7 +123,7 @@ final class Node: Sendable {
             loop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger,
             onChange: { upstream.setLacksSpace($0, on: .own) }, onStall: { NodeFailure().end($0) },
             onSlowness: { reporter.value?.reportNow() })
-        repair = try Repair(start, committed, diskGuard, archiveOpener, mysql.timeIndexes, logger)
+        repair = try Repair(start, committed, diskGuard, archiveOpener, mysql.indexes, logger)
         self.configuration = configuration
         self.log = log
         self.sealer = sealer
@@ -188,7 +188,7 @@ final class Node: Sendable {
             tls: try configuration.mysqlContext(),
             hostname: configuration.name, port: configuration.mysqlListen.port,
             logins: Logins(accounts: accounts, allowsAnyone: configuration.mysqlListen.isLoopback || configuration.isInsecure),
-            budget: budget, timeIndexFiles: log.timeIndexFiles, logger: logger)
+            budget: budget, indexFiles: log.indexFiles, logger: logger)
     }
 
     /// The settings for new connections to the MySQL port.
@@ -418,7 +418,7 @@ final class Node: Sendable {
 
 extension Repair {
     fileprivate convenience init(
-        _ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ opener: ArchiveOpener, _ indexes: TimeIndexes,
+        _ start: NodeStart, _ committed: CommittedLog, _ diskGuard: DiskGuard, _ opener: ArchiveOpener, _ indexes: SegmentIndexCache,
         _ logger: Logger
     ) throws(LogError) {
         let peers = start.peers

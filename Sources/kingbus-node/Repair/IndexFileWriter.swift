@@ -5,11 +5,11 @@ import NodeConsensus
 import NodePeers
 import NodeServing
 
-/// Keeps the files of the time index: writes one soon after a segment has closed, and removes those of purged segments.
+/// Keeps the index files of the segments: writes one soon after a segment has closed, and removes those of purged segments.
 ///
 /// No commit waits for it. Older segments get their files in the round of ``Repair``, or when a search needs them.
 struct IndexFileWriter: Sendable {
-    let indexes: TimeIndexes
+    let indexes: SegmentIndexCache
     let catalog: SegmentCatalog
     let committed: CommittedLog
     let logger: Logger
@@ -35,13 +35,13 @@ struct IndexFileWriter: Sendable {
         } while (try? await Task.sleep(for: interval)) != nil
     }
 
-    /// Writes the file of a closed segment, unless it is there and is right.
+    /// Writes the file of a closed segment, unless it is there, is right and has the present version.
     ///
     /// - Parameter index: the segment's first entry.
     func complete(_ index: UInt64, _ rateLimiter: RateLimiter) async {
         do {
             while try await NIOThreadPool.singleton.runIfActive({ try advance(index) }) {
-                try await rateLimiter.wait(for: TimeIndexes.stepBytes)
+                try await rateLimiter.wait(for: SegmentIndexCache.stepBytes)
                 try Task.checkCancellation()
             }
         } catch is CancellationError {
@@ -55,6 +55,6 @@ struct IndexFileWriter: Sendable {
     /// Returns whether more steps are needed. The segment is looked up for each step, because it may be purged or replaced meanwhile.
     private func advance(_ index: UInt64) throws(LogError) -> Bool {
         guard let (segment, contents) = catalog.closedSegment(at: index), contents.lastIndex < committed.visibleIndex else { return false }
-        return try indexes.advance(segment) == nil
+        return try indexes.advance(segment, through: committed.snapshot.state, needsParts: true) == nil
     }
 }

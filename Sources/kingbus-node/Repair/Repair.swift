@@ -47,7 +47,7 @@ final class Repair: Sendable {
     ///   - committed: entries after its visible index are not checked, and their files are not replaced.
     ///   - indexes: their files are written and removed in the background, too; nil to leave them alone.
     init(
-        log: Log, committed: CommittedLog, indexes: TimeIndexes? = nil, options: Options = Options(), logger: Logger,
+        log: Log, committed: CommittedLog, indexes: SegmentIndexCache? = nil, options: Options = Options(), logger: Logger,
         hasRoom: @escaping @Sendable (UInt64) -> Bool,
         source: @escaping @Sendable () -> SegmentSource
     ) throws(LogError) {

@@ -90,10 +90,11 @@ import Testing
         let catalog = fixture.log.catalog
         let first = catalog.segments()[0].firstIndex
         try store.write(Timeline(id: Self.timeline, clusterID: fixture.state.clusterID, firstIndex: first, ancestors: []))
-        let indexes = TimeIndexes(files: nil, catalog: catalog, committed: fixture.committed, markDistance: markDistance)
+        let indexes = SegmentIndexCache(files: nil, catalog: catalog, markDistance: markDistance)
         objects = try catalog.segments().compactMap { catalog.closedSegment(at: $0.firstIndex) }.map { segment, contents in
             let writer = ObjectWriter(store, timeline: Self.timeline)
-            return "\(folder)/\(try writer.writeSegment(segment, contents: contents, index: try indexes.advance(segment)).key)"
+            let index = try indexes.advance(segment, through: fixture.state)
+            return "\(folder)/\(try writer.writeSegment(segment, contents: contents, index: index).key)"
         }
         var settings = ArchiveSettings(
             url: "file://\(folder)", timeline: .init(id: "\(Self.timeline)", firstIndex: first), purged: GTIDSet())

@@ -70,8 +70,8 @@ import Testing
         for (number, segment) in segments.enumerated() {
             let others = try segments.filter { $0 !== segment }.map { (path: $0.path, intact: try damage($0)) }
             for file in filled[(3 * number)..<(3 * number + 3)] {
-                #expect(try find(file.place, BinlogFiles()).segment === segment)
-                #expect(try find(UpstreamPosition(file: file.name, offset: 4), BinlogFiles()).segment === segment)
+                #expect(try find(file.place, BinlogFiles(fixture.log)).segment === segment)
+                #expect(try find(UpstreamPosition(file: file.name, offset: 4), BinlogFiles(fixture.log)).segment === segment)
             }
             for other in others { try other.intact.write(to: URL(filePath: other.path), options: []) }
         }
@@ -79,16 +79,16 @@ import Testing
 
     @Test func `files of a damaged segment are listed without their sizes`() throws {
         let filled = try fill()
-        #expect(list(BinlogFiles()).map(\.byteCount) == filled.map(\.byteCount))
+        #expect(list(BinlogFiles(fixture.log)).map(\.byteCount) == filled.map(\.byteCount))
         try damage(segments[1])
-        let files = list(BinlogFiles())
+        let files = list(BinlogFiles(fixture.log))
         #expect(files.map(\.name) == filled.map(\.name))
         for number in [0, 1, 2, 6, 7, 8] { #expect(files[number].byteCount == filled[number].byteCount) }
     }
 
     @Test(.timeLimit(.minutes(5))) func `much of a log is read on another thread, and once`() async throws {
         let filled = try fill(rowBytes: 800_000)
-        let files = BinlogFiles()
+        let files = BinlogFiles(fixture.log)
         let place = filled[4].place
         let failure = #expect(throws: BinlogFiles.Unread.self) { try self.find(place, files) }
         let unread = try #require(failure)
@@ -113,7 +113,7 @@ import Testing
     @Test(.timeLimit(.minutes(5))) func `a large segment that is damaged is refused, and does not keep a client waiting`() async throws {
         let filled = try fill(rowBytes: 800_000)
         try damage(segments[1])
-        let files = BinlogFiles()
+        let files = BinlogFiles(fixture.log)
         // Each request tries again: the segment may have been repaired.
         for _ in 1...2 {
             let failure = #expect(throws: BinlogFiles.Unread.self) { try self.find(filled[4].place, files) }

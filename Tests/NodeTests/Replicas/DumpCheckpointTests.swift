@@ -13,11 +13,12 @@ import Testing
     private let fixture: LogFixture
     private let places: [UpstreamPosition]
     /// A dump has left a checkpoint before each entry.
-    private let files = BinlogFiles(checkpoints: DumpCheckpoints(distance: 1))
+    private let files: BinlogFiles
 
     /// The first file has transactions 1 to 3, the last one in chunks. The second file has 4 to 6.
     init() throws {
         fixture = try LogFixture()
+        files = BinlogFiles(fixture.log, checkpoints: DumpCheckpoints(distance: 1))
         var first = SourceFile("b.000001")
         var stored = [first.format()]
         try fixture.append(stored)
@@ -59,14 +60,14 @@ import Testing
     @Test(arguments: ["", "1", "2", "1-2", "1-3", "1-4", "1-5", "1-6", "1:3:5", "2-6"])
     func `a consumer by GTID gets the same from a checkpoint`(held: String) throws {
         let set = SourceFile.set(held)
-        #expect(try events(.gtids(set), files) == events(.gtids(set), BinlogFiles()))
+        #expect(try events(.gtids(set), files) == events(.gtids(set), BinlogFiles(fixture.log)))
     }
 
     @Test func `a consumer by position gets the same from a checkpoint`() throws {
         for place in places {
-            #expect(try events(.position(place), files) == events(.position(place), BinlogFiles()))
+            #expect(try events(.position(place), files) == events(.position(place), BinlogFiles(fixture.log)))
             let set = SourceFile.set("2:5")
-            #expect(try events(.gtids(set), firstPlace: place, files) == events(.gtids(set), firstPlace: place, BinlogFiles()))
+            #expect(try events(.gtids(set), firstPlace: place, files) == events(.gtids(set), firstPlace: place, BinlogFiles(fixture.log)))
         }
     }
 

@@ -17,7 +17,7 @@ import Testing
         let request = ReplicaRequest(
             start: .gtids(SourceFile.set(held)), serverID: 2, isNonBlocking: false, wantsHeartbeatV2: true, announcedChecksum: .crc32,
             expandsPayloads: expanding, heartbeatNanoseconds: nil, replicaUUID: "")
-        let stream = try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        let stream = try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
         var bytes: [UInt8] = []
         var progress = ReplicaStream.Progress.more
         while progress == .more {
@@ -112,7 +112,8 @@ import Testing
             let request = ReplicaRequest(
                 start: .position(UpstreamPosition(file: Array("b.000001".utf8), offset: 4)), serverID: 2, isNonBlocking: isNonBlocking,
                 wantsHeartbeatV2: true, announcedChecksum: .crc32, expandsPayloads: true, heartbeatNanoseconds: nil, replicaUUID: "")
-            let stream = try? ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+            let stream = try? ReplicaStream(
+                request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
             #expect((stream != nil) == isNonBlocking)
         }
     }

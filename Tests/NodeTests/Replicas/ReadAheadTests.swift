@@ -32,7 +32,7 @@ import Testing
         let request = ReplicaRequest(
             start: .gtids(GTIDSet()), serverID: 2, isNonBlocking: false, wantsHeartbeatV2: true, announcedChecksum: .crc32,
             heartbeatNanoseconds: nil, replicaUUID: "")
-        let stream = try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        let stream = try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
         if readsAhead { stream.cursor.readAheadOptions = ReadAhead.Options(pool: pool) }
         if hasThread { stream.cursor.readAheadOptions?.onBlock = { [hasBlock] in hasBlock.set(true) } }
         return stream

@@ -53,7 +53,7 @@ import Testing
         let request = ReplicaRequest(
             start: start, serverID: 2, isNonBlocking: isNonBlocking, wantsHeartbeatV2: wantsHeartbeatV2, announcedChecksum: .crc32,
             heartbeatNanoseconds: nil, replicaUUID: "")
-        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
     }
 
     private func stream(file: String, _ offset: UInt64, isNonBlocking: Bool = false) throws -> ReplicaStream {
@@ -91,7 +91,7 @@ import Testing
 
     private func fileNames() throws -> [String] {
         let segments = fixture.log.catalog.segments().filter { $0.startState.epoch > 0 }
-        return BinlogFiles().files(in: segments, fixture.committed.snapshot).map { String(decoding: $0.name, as: UTF8.self) }
+        return BinlogFiles(fixture.log).files(in: segments, fixture.committed.snapshot).map { String(decoding: $0.name, as: UTF8.self) }
     }
 
     @Test func `files of a changed upstream are listed with the epoch before their names, and keep their own in the log`() throws {

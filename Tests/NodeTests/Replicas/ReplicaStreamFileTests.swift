@@ -39,7 +39,7 @@ import Testing
         let request = ReplicaRequest(
             start: start, serverID: 2, isNonBlocking: false, wantsHeartbeatV2: true, announcedChecksum: .crc32, heartbeatNanoseconds: nil,
             replicaUUID: "")
-        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
     }
 
     /// A dump by GTID that names a file.
@@ -47,7 +47,7 @@ import Testing
         let request = ReplicaRequest(
             start: .gtids(SourceFile.set(held)), firstPlace: UpstreamPosition(file: Array(file.utf8), offset: offset), serverID: 0,
             isNonBlocking: true, wantsHeartbeatV2: true, announcedChecksum: .crc32, heartbeatNanoseconds: nil, replicaUUID: "")
-        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
     }
 
     private func events(_ stream: ReplicaStream) throws -> [[UInt8]] {

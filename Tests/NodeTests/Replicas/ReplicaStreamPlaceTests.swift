@@ -21,7 +21,7 @@ import Testing
         let request = ReplicaRequest(
             start: .position(UpstreamPosition(file: Array(file.utf8), offset: offset)), serverID: 2, isNonBlocking: false,
             wantsHeartbeatV2: true, announcedChecksum: .crc32, heartbeatNanoseconds: nil, replicaUUID: "")
-        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
     }
 
     private func events(_ stream: ReplicaStream) throws -> [[UInt8]] {
@@ -91,7 +91,7 @@ import Testing
             start: .gtids(GTIDSet()), serverID: 0, isNonBlocking: true, wantsHeartbeatV2: true, announcedChecksum: .crc32,
             heartbeatNanoseconds: nil, replicaUUID: "")
         func stream() throws -> ReplicaStream {
-            try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+            try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
         }
         #expect(throws: DumpFailure.self) { try stream() }
         request.firstPlace = UpstreamPosition(file: file.name, offset: 4)
@@ -135,7 +135,8 @@ import Testing
             heartbeatNanoseconds: nil, replicaUUID: "")
         for offset in [1 << 32, UInt64.max] {
             request.firstPlace = UpstreamPosition(file: file.name, offset: offset)
-            let stream = try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+            let stream = try ReplicaStream(
+                request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
             let received = try self.events(stream)
             #expect(try types(received) == [.rotate, .formatDescription] && place(received) == offset)
         }
@@ -202,7 +203,7 @@ import Testing
         let received = try events(try stream(gap, file: "b.000001"))
         #expect(Array(received.dropFirst(2)) == last.map(\.bytes))
         #expect(throws: DumpFailure.self) { try self.stream(missing[1].position, file: "b.000001") }
-        let files = BinlogFiles().files(in: fixture.log.catalog.segments(), fixture.committed.snapshot)
+        let files = BinlogFiles(fixture.log).files(in: fixture.log.catalog.segments(), fixture.committed.snapshot)
         #expect(files.last?.start == 4 && files.last?.byteCount == file.position)
     }
 

@@ -25,7 +25,7 @@ import Testing
     }
 
     private func stream(_ request: ReplicaRequest) throws -> ReplicaStream {
-        try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
     }
 
     private func stream(_ set: String) throws -> ReplicaStream { try stream(request(.gtids(SourceFile.set(set)))) }
@@ -247,7 +247,7 @@ import Testing
         // After the old primary's last file come the new one's events.
         #expect(try events(try stream(file: "b.000002", 4)).count { $0[4] == EventType.gtid.rawValue } == 3)
         let segments = fixture.log.catalog.segments().filter { $0.startState.epoch > 0 }
-        let files = BinlogFiles().files(in: segments, fixture.committed.snapshot)
+        let files = BinlogFiles(fixture.log).files(in: segments, fixture.committed.snapshot)
         #expect(files.map { String(decoding: $0.name, as: UTF8.self) } == ["b.000002", "b.000001"])
         #expect(files.last?.byteCount == file.position)
     }

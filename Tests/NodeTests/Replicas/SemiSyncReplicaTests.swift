@@ -25,7 +25,7 @@ import Testing
         let request = ReplicaRequest(
             start: .gtids(SourceFile.set(held)), serverID: 2, isNonBlocking: isNonBlocking, wantsHeartbeatV2: true,
             announcedChecksum: .crc32, isSemiSync: true, replicaUUID: "")
-        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles())
+        return try ReplicaStream(request, catalog: fixture.log.catalog, committed: fixture.committed, files: BinlogFiles(fixture.log))
     }
 
     /// Lets the assembler receive what the stream has.

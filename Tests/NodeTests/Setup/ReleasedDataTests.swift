@@ -68,7 +68,7 @@ import Testing
             func names() throws -> [String] {
                 let snapshot = CommittedLog.Snapshot(
                     state: factory.state, visibleIndex: factory.state.visibleIndex, purged: log.catalog.purgedSet(factory.state))
-                return BinlogFiles().files(in: log.catalog.segments(), snapshot).map { String(decoding: $0.name, as: UTF8.self) }
+                return BinlogFiles(log).files(in: log.catalog.segments(), snapshot).map { String(decoding: $0.name, as: UTF8.self) }
             }
             let before = try names()
             #expect(before.last == String(decoding: state.file, as: UTF8.self))

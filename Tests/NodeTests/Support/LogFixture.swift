@@ -5,6 +5,7 @@ import LogStore
 
 @testable import NodeBase
 @testable import NodeConsensus
+@testable import NodeServing
 @testable import NodeUpstream
 
 /// A real log in a temporary directory, whose entries are committed as soon as they are durable.
@@ -14,9 +15,9 @@ final class LogFixture {
     let committed: CommittedLog
     private(set) var factory: EntryFactory
 
-    init(segmentSize: UInt64 = 1 << 30) throws {
+    init(segmentSize: UInt64 = 1 << 30, fileSystem: any FileSystem = RealFileSystem()) throws {
         directory = FileManager.default.temporaryDirectory.appending(path: "kingbus-node-tests-\(UInt32.random(in: .min ... .max))").path
-        log = try Log.open(directory: directory, options: LogOptions(name: "n1"))
+        log = try Log.open(directory: directory, fileSystem: fileSystem, options: LogOptions(name: "n1"))
         let member = Member(
             name: "n1", incarnation: log.recovered.identity.incarnation, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")
         let empty = LogState(
@@ -153,6 +154,13 @@ final class LogFixture {
         var cursor = EventCursor(bytes.span.bytes)
         while try cursor.next() != nil { events.append(cursor.event.array) }
         return events
+    }
+}
+
+extension BinlogFiles {
+    /// Knows nothing of the log yet, and uses no index files.
+    convenience init(_ log: Log, checkpoints: DumpCheckpoints = DumpCheckpoints()) {
+        self.init(SegmentIndexCache(files: nil, catalog: log.catalog), checkpoints: checkpoints)
     }
 }
 

@@ -29,8 +29,9 @@ final class PortClient {
     /// The payloads of the greeting, before it was decoded.
     private(set) var first: [ReceivedPayload] = []
 
+    /// - Parameter log: the fixture's log after a restart. Then the service uses index files.
     static func service(
-        _ fixture: LogFixture, requiredPlugin: AuthPlugin? = nil, asksForPassword: Bool = false,
+        _ fixture: LogFixture, restarted log: Log? = nil, requiredPlugin: AuthPlugin? = nil, asksForPassword: Bool = false,
         logins: Logins = Logins(accounts: [user: Account(password: PasswordVerifier(password))], allowsAnyone: false),
         tls: NIOSSLContext = tls, requiresCertificate: Bool = false, budget: ServingBudget = ServingBudget(),
         workers: DumpWorkers = .onCaller
@@ -40,8 +41,9 @@ final class PortClient {
             requiredPlugin: requiredPlugin, asksForPassword: asksForPassword, keyPair: ServerKeyPair(keyPair))
         handshake.offersSeveralStatements = true
         return MySQLService(
-            handshake: handshake, committed: fixture.committed, catalog: fixture.log.catalog, tls: tls, hostname: "n1", port: 3307,
-            logins: logins, budget: budget, workers: workers, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
+            handshake: handshake, committed: fixture.committed, catalog: (log ?? fixture.log).catalog, tls: tls, hostname: "n1",
+            port: 3307, logins: logins, budget: budget, indexFiles: log?.indexFiles, workers: workers,
+            logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
     }
 
     init(

@@ -22,7 +22,7 @@ private final class OpenedLog {
     let sample: UnorderedLog
     let log: Log
     let committed: CommittedLog
-    let indexes: TimeIndexes
+    let indexes: SegmentIndexCache
     private var archive: (settings: ArchiveSettings, store: ArchiveStore)?
 
     init(seed: UInt64, _ files: UnorderedLog.Indexes = .missing, markDistance: UInt64 = UnorderedLog.markDistance) throws {
@@ -31,7 +31,7 @@ private final class OpenedLog {
         log = try Log.open(directory: sample.directory.path, options: LogOptions(name: "n1"))
         let state = try #require(log.recovered.state)
         committed = CommittedLog(CommittedLog.Snapshot(state: state, visibleIndex: state.index, purged: GTIDSet()))
-        indexes = TimeIndexes(files: log.timeIndexFiles, catalog: log.catalog, committed: committed, markDistance: markDistance)
+        indexes = SegmentIndexCache(files: log.indexFiles, catalog: log.catalog, markDistance: markDistance)
     }
 
     deinit { log.stop() }
@@ -65,9 +65,9 @@ private final class OpenedLog {
         return names.map { "\(folder)/\($0.key)" }
     }
 
-    /// The number of closed segments whose index file is sound.
+    /// The number of closed segments whose index file is sound, and has the present version.
     var soundFileCount: Int {
-        log.catalog.segments().dropFirst().count { log.timeIndexFiles.index(ofSegmentBefore: $0.startState) != nil }
+        log.catalog.segments().dropFirst().count { log.indexFiles.index(ofSegmentBefore: $0.startState)?.parts != nil }
     }
 
     /// Compares an answer with the cut before one of the transactions, or after all of them.
@@ -89,7 +89,8 @@ private final class OpenedLog {
         for time in opened.sample.times(40) {
             opened.expect(try opened.locate(.time(time)), isBefore: all.firstIndex { $0.time >= time } ?? all.count)
         }
-        #expect(opened.soundFileCount == 3)
+        // An older file is enough for a search.
+        #expect(opened.soundFileCount == (files == .older ? 0 : 3))
     }
 
     @Test func `each transaction is found by its GTID, and an aborted beginning is not`() throws {
@@ -153,7 +154,7 @@ private final class OpenedLog {
 
     @Test func `the index of the last segment grows with it, and has only what is committed`() throws {
         let fixture = try LogFixture()
-        let indexes = TimeIndexes(files: fixture.log.timeIndexFiles, catalog: fixture.log.catalog, committed: fixture.committed)
+        let indexes = SegmentIndexCache(files: fixture.log.indexFiles, catalog: fixture.log.catalog)
         func transaction(_ number: UInt64, rowBytes: Int = 0) -> [SourceEvent] {
             let envelope = EventEnvelope(timestamp: UInt32(number), serverID: 1, checksum: .crc32)
             let rows = envelope.event(.writeRows, [UInt8](repeating: 0, count: rowBytes))
@@ -168,7 +169,7 @@ private final class OpenedLog {
         try fixture.append(transaction(1))
         #expect(try number(at: 1) == 1 && number(at: 2) == nil)
         // A search that is interrupted after each step comes to its end, too.
-        try fixture.append(transaction(2, rowBytes: TimeIndexes.stepBytes * 5 / 2))
+        try fixture.append(transaction(2, rowBytes: SegmentIndexCache.stepBytes * 5 / 2))
         for _ in 0..<2 { #expect(throws: CutSearch.Interruption.self) { try number(at: 2, isOver: true) } }
         #expect(try number(at: 2, isOver: true) == 2)
         try fixture.appendUncommitted(transaction(3))
@@ -189,7 +190,7 @@ private final class OpenedLog {
         for _ in 0..<2 { opened.expect(try opened.locate(.time(.max)), isBefore: all.count) }
     }
 
-    @Test(arguments: [UnorderedLog.Indexes.missing, .damaged, .foreign])
+    @Test(arguments: [UnorderedLog.Indexes.missing, .damaged, .foreign, .older])
     func `the round of repairs writes the files again, and they go with their segments`(files: UnorderedLog.Indexes) async throws {
         let opened = try OpenedLog(seed: 6, files)
         var options = Repair.Options()

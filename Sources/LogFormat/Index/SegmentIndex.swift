@@ -1,14 +1,14 @@
 import Common
 
-/// Which commit times and GTIDs are in which part of a segment file, so that a reader can skip the parts that it does not need.
+/// Where in a segment file the commit times, the GTIDs and the upstream's files are, so that a reader can skip what it does not need.
 ///
 ///     for (number, mark) in index.marks.enumerated() where mark.mayHave(since: time, until: nil) {
 ///         read(from: mark.place, to: index.end(ofMark: number))
 ///     }
 ///
 /// Commit times are not ordered, so each mark has the lowest and the highest one up to the next mark. An index is only a cache: it follows
-/// from the file's entries (``TimeIndexBuilder``), and is the same on all nodes.
-package struct TimeIndex: Hashable, Sendable {
+/// from the file's entries (``SegmentIndexBuilder``), and is the same on all nodes.
+package struct SegmentIndex: Hashable, Sendable {
     /// A place between two entries, and not inside a transaction.
     package struct Place: Hashable, Sendable {
         /// The next entry.
@@ -53,6 +53,8 @@ package struct TimeIndex: Hashable, Sendable {
     package var marks: [Mark]
     /// After the last entry that the index covers.
     package var end: Place
+    /// Nil if the index is from the archive, from a file of release 0.5.0, or from a file for which they were too many.
+    package var parts: [FilePart]?
 
     /// The lowest and the highest commit time, in microseconds since 1970; nil if there is no transaction.
     package var times: ClosedRange<UInt64>? { marks.reduce(nil) { Self.hull($0, $1.times) } }

@@ -1,15 +1,15 @@
 import Common
 
-/// Checks the bytes of a segment file with a ``SegmentVerifier``, and makes the file's ``TimeIndex`` in the same pass.
+/// Checks the bytes of a segment file with a ``SegmentVerifier``, and makes the file's ``SegmentIndex`` in the same pass.
 ///
-///     var builder = TimeIndexBuilder()
+///     var builder = SegmentIndexBuilder()
 ///     while let piece = try file.next() {
 ///         var position = 0
 ///         while position < piece.byteCount { position += try builder.take(piece.extracting(position..<piece.byteCount)) }
 ///     }
 ///     try builder.verifier.end()
 ///     let index = builder.index
-package struct TimeIndexBuilder: Sendable {
+package struct SegmentIndexBuilder: Sendable {
     /// Bytes of the file between two marks.
     package static let defaultMarkDistance: UInt64 = 16 << 20
     /// Entries that are not ordinary get a mark of their own, so that a reader can skip those around them. Such a mark covers at least this
@@ -18,11 +18,13 @@ package struct TimeIndexBuilder: Sendable {
 
     package private(set) var verifier: SegmentVerifier
     private let markDistance: UInt64
-    private var marks: [TimeIndex.Mark] = []
+    private var marks: [SegmentIndex.Mark] = []
     /// After the last entry that does not end inside a transaction; nil before the end of the segment entry.
-    private var end: TimeIndex.Place?
+    private var end: SegmentIndex.Place?
     /// The events after ``end``.
     private var events = EventSurvey()
+    /// Nil before the end of the segment entry.
+    private var files: FileParts?
 
     /// - Parameters:
     ///   - previous: see ``SegmentVerifier/init(after:)``.
@@ -33,8 +35,8 @@ package struct TimeIndexBuilder: Sendable {
     }
 
     /// The index of the entries so far, without an incomplete transaction at their end; nil before the end of the segment entry.
-    package var index: TimeIndex? {
-        end.map { TimeIndex(firstIndex: (marks.first?.place ?? $0).index - 1, marks: marks, end: $0) }
+    package var index: SegmentIndex? {
+        end.map { SegmentIndex(firstIndex: (marks.first?.place ?? $0).index - 1, marks: marks, end: $0, parts: files?.parts) }
     }
 
     /// As ``SegmentVerifier/take(_:)``: takes all bytes, or those up to the end of an entry, and returns how many.
@@ -47,28 +49,30 @@ package struct TimeIndexBuilder: Sendable {
 
     private mutating func endEntry() {
         events.endEntry()
+        if let header = verifier.entry?.header { files?.take(header, at: verifier.entryOffset) }
         guard let next = verifier.placeOutsideTransaction else { return }
         if let start = end {
             addMarkIfDue(at: start)
             events.move(into: &marks[marks.count - 1], isAborted: verifier.entry?.header.kind == .abort)
         } else {
             events.checksum = verifier.startState?.checksum ?? .none
+            files = verifier.startState.map { FileParts(after: $0, next: (next.index, next.offset)) }
         }
         end = next
     }
 
-    private mutating func addMarkIfDue(at place: TimeIndex.Place) {
+    private mutating func addMarkIfDue(at place: SegmentIndex.Place) {
         if !marks.isEmpty {
             let (covered, isOrdinary) = (place.offset - marks[marks.count - 1].place.offset, marks[marks.count - 1].isOrdinary)
             let isAborted = verifier.entry?.header.kind == .abort
             let changes = isOrdinary != (events.isOrdinary && !isAborted)
             guard covered >= markDistance || changes && (isOrdinary || covered >= markDistance / Self.extraMarkFraction) else { return }
         }
-        marks.append(TimeIndex.Mark(place: place))
+        marks.append(SegmentIndex.Mark(place: place))
     }
 }
 
-/// Gathers what a ``TimeIndex/Mark`` says about events that arrive in pieces. For a segment file, the header of an entry is an event, too.
+/// Gathers what a ``SegmentIndex/Mark`` says about events that arrive in pieces. For a segment file, the header of an entry is an event, too.
 private struct EventSurvey: Sendable {
     var checksum = ChecksumAlgorithm.none
     private(set) var isOrdinary = true
@@ -124,7 +128,7 @@ private struct EventSurvey: Sendable {
             if header.type.opensGroup {
                 let event = try GTIDEvent(decoding: head, checksum: checksum)
                 let time = header.commitTime(recorded: event.commitTime)
-                times = TimeIndex.hull(times, time...time)
+                times = SegmentIndex.hull(times, time...time)
                 transactions.append((event.gtid, header.serverID))
             } else if try !header.isOrdinary(head, checksum: checksum) {
                 isOrdinary = false
@@ -138,13 +142,13 @@ private struct EventSurvey: Sendable {
     }
 
     /// Adds the events to a mark, and forgets them.
-    mutating func move(into mark: inout TimeIndex.Mark, isAborted: Bool) {
-        mark.times = TimeIndex.hull(mark.times, times)
+    mutating func move(into mark: inout SegmentIndex.Mark, isAborted: Bool) {
+        mark.times = SegmentIndex.hull(mark.times, times)
         if !isOrdinary || isAborted { mark.isOrdinary = false }
         for (gtid, serverID) in transactions {
             if let gtid, !isAborted { mark.gtids.insert(gtid) }
             if mark.serverIDs.contains(serverID) { continue }
-            if mark.serverIDs.count < TimeIndex.Mark.maxServerIDs { mark.serverIDs.append(serverID) } else { mark.isOrdinary = false }
+            if mark.serverIDs.count < SegmentIndex.Mark.maxServerIDs { mark.serverIDs.append(serverID) } else { mark.isOrdinary = false }
         }
         transactions.removeAll(keepingCapacity: true)
         (times, isOrdinary) = (nil, true)
@@ -152,7 +156,7 @@ private struct EventSurvey: Sendable {
 }
 
 extension EventHeader {
-    /// Whether an event matters only to a reader that wants its transaction: see ``TimeIndex/Mark/isOrdinary``.
+    /// Whether an event matters only to a reader that wants its transaction: see ``SegmentIndex/Mark/isOrdinary``.
     ///
     /// - Parameter head: the event, or at least its first ``TransactionBoundary/headByteCount`` bytes. It is only read for a QUERY event.
     /// - Throws: ``CodecError`` if a QUERY event cannot be read.

@@ -5,9 +5,9 @@ import LogStore
 import TestSupport
 import Testing
 
-@Suite struct TimeIndexTests {
-    private func index(_ path: String, distance: UInt64 = UnorderedLog.markDistance, pieceBytes: Int = .max) throws -> TimeIndex {
-        try #require(try SampleDirectory.timeIndex(of: path, markDistance: distance, pieceBytes: pieceBytes))
+@Suite struct SegmentIndexTests {
+    private func index(_ path: String, distance: UInt64 = UnorderedLog.markDistance, pieceBytes: Int = .max) throws -> SegmentIndex {
+        try #require(try SampleDirectory.index(of: path, markDistance: distance, pieceBytes: pieceBytes))
     }
 
     @Test func `each mark has the times and the GTIDs of its transactions`() throws {
@@ -87,7 +87,7 @@ import Testing
         let index = try index(directory.segments[0], pieceBytes: 50)
         #expect(index.marks.map(\.gtids) == [gtids] && gtids.hasTags == name.contains("9.7"))
         #expect(index.times?.lowerBound == times.min() && index.times?.upperBound == times.max())
-        #expect(try TimeIndex(decoding: index.encoded().span.bytes) == index)
+        #expect(try SegmentIndex(decoding: index.encoded().span.bytes) == index)
     }
 
     @Test func `a segment without transactions has no times`() throws {
@@ -95,7 +95,7 @@ import Testing
         try directory.write(commit: 1)
         let index = try index(directory.segments[0])
         #expect(index.firstIndex == 1 && index.marks.isEmpty && index.times == nil)
-        #expect(try TimeIndex(decoding: index.encoded().span.bytes) == index)
+        #expect(try SegmentIndex(decoding: index.encoded().span.bytes) == index)
     }
 
     @Test func `an index with too many ranges of GTIDs keeps only its times`() throws {
@@ -104,8 +104,31 @@ import Testing
         for number in stride(from: UInt64(1000), to: 530_000, by: 2) {
             index.marks[0].gtids.insert(source: .sample, range: number...number)
         }
-        let decoded = try TimeIndex(decoding: index.encoded().span.bytes)
+        let decoded = try SegmentIndex(decoding: index.encoded().span.bytes)
         #expect(decoded.marks.map(\.isOrdinary) == [false] && decoded.times == index.times && decoded.end == index.end)
+    }
+
+    @Test func `an index with too many parts of files keeps its marks`() throws {
+        let log = try UnorderedLog(seed: 4, entriesPerSegment: 10)
+        var index = try index(log.directory.segments[0])
+        index.parts = Array(repeating: try #require(index.parts?.first), count: 100_000)
+        let decoded = try SegmentIndex(decoding: index.encoded().span.bytes)
+        #expect(decoded.parts == nil && decoded.marks == index.marks)
+    }
+
+    @Test func `a file of release 0.5.0 is read, and an index without parts has the same bytes as then`() throws {
+        let text = """
+            S0JUMRkAAAAAAAAAAQAAABoAAAAAAAAAWBEAAAAAAACL6oJgRRLKQ+1WEPQsxatTQpkPAAAAAAANYmlubG9nLjAwMDAwMXtJBzBrD0cAAAB7
+            AAAAfwAAAAAABAA5LjcuNC0yAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAEkHMGsTAA0ACAAAAAAEAAQAAABj
+            AAQaCAAAAAAAAAIAAAAKCgoqKgASNAAKKAAAAQoaykIDJQjqnI1jBgBL0PGcjWMGADABAAAAAAAAACAZ/moBWhHyuSIC/AAAAAEBAAAAAAAA
+            AAoAAAAAAAAADwAAAAAAAAABRwAAACcAAAAAAAAAV7gLAAAAAACx+zJJAKoBPfXaEvXbMtrE9rsaAAAAAAANYmlubG9nLjAwMDAwMQA5fhTA
+            """
+        let bytes = [UInt8](try #require(Data(base64Encoded: text, options: .ignoreUnknownCharacters)))
+        var index = try SegmentIndex(decoding: bytes.span.bytes)
+        #expect(index.firstIndex == 25 && index.end.index == 39 && index.end.offset == 768_087 && index.times != nil)
+        #expect(index.parts == nil && index.encoded() == bytes)
+        index.parts = []
+        #expect(index.encoded().starts(with: "KBT2".utf8))
     }
 
     @Test func `changed bytes are refused, and with a right checksum they give an index that can be used`() throws {
@@ -126,12 +149,12 @@ import Testing
                 }
             }
             let damaged = bytes + sound.suffix(4)
-            #expect(damaged == sound || (try? TimeIndex(decoding: damaged.span.bytes)) == nil)
+            #expect(damaged == sound || (try? SegmentIndex(decoding: damaged.span.bytes)) == nil)
             let checksum = CRC32C.checksum(of: bytes.span.bytes)
             bytes.append(littleEndian: checksum)
-            guard let index = try? TimeIndex(decoding: bytes.span.bytes) else { continue }
+            guard let index = try? SegmentIndex(decoding: bytes.span.bytes) else { continue }
             accepted += 1
-            #expect(try TimeIndex(decoding: index.encoded().span.bytes) == index)
+            #expect(try SegmentIndex(decoding: index.encoded().span.bytes) == index)
             for (number, mark) in index.marks.enumerated() {
                 #expect(index.state(atMark: number, after: start).segment.byteCount < index.end(ofMark: number).offset)
                 #expect(mark.place.index < index.end(ofMark: number).index)
@@ -146,8 +169,10 @@ import Testing
         try log.setIndexes(state)
         let stored = try StoredLog(directory: log.directory.path)
         for (segment, next) in zip(stored.segments, stored.segments.dropFirst()) {
-            let found = stored.timeIndexFiles.index(ofSegmentBefore: try #require(StoredLog.startState(ofSegment: next.path)))
-            #expect(found == (state == .sound ? try index(segment.path) : nil))
+            let found = stored.indexFiles.index(ofSegmentBefore: try #require(StoredLog.startState(ofSegment: next.path)))
+            var expected = state == .sound || state == .older ? try index(segment.path) : nil
+            if state == .older { expected?.parts = nil }
+            #expect(found == expected)
         }
     }
 }

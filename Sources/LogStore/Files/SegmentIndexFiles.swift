@@ -1,9 +1,9 @@
 import LogFormat
 
-/// The files `index/N.index` of a data directory: the ``TimeIndex`` of each closed segment.
+/// The files `index/N.index` of a data directory: the ``SegmentIndex`` of each closed segment.
 ///
 /// They are a cache. So nothing is synced: a file that a crash has damaged is ignored, like one of another log, and is written again.
-package struct TimeIndexFiles: Sendable {
+package struct SegmentIndexFiles: Sendable {
     private static let suffix = ".index"
     private static let draftSuffix = ".new"
 
@@ -11,7 +11,7 @@ package struct TimeIndexFiles: Sendable {
     private let fileSystem: any FileSystem
 
     init(_ directory: DataDirectory, _ fileSystem: any FileSystem) {
-        folder = directory.timeIndexes
+        folder = directory.indexes
         self.fileSystem = fileSystem
     }
 
@@ -20,10 +20,10 @@ package struct TimeIndexFiles: Sendable {
     /// The index of a closed segment; nil if its file is missing, cannot be read, is damaged, or was made from other entries.
     ///
     /// - Parameter next: the state that the segment entry of the next file carries.
-    package func index(ofSegmentBefore next: LogState) -> TimeIndex? {
+    package func index(ofSegmentBefore next: LogState) -> SegmentIndex? {
         guard let file = try? fileSystem.open("\(folder)/\(Self.name(next.segment.firstIndex))", .read), let size = try? file.size(),
-            size <= TimeIndex.maxEncodedBytes, let bytes = try? file.bytes(at: 0, count: Int(size)),
-            let index = try? TimeIndex(decoding: bytes.span.bytes)
+            size <= SegmentIndex.maxEncodedBytes, let bytes = try? file.bytes(at: 0, count: Int(size)),
+            let index = try? SegmentIndex(decoding: bytes.span.bytes)
         else { return nil }
         return index.belongs(toSegmentBefore: next) ? index : nil
     }
@@ -31,7 +31,7 @@ package struct TimeIndexFiles: Sendable {
     /// Writes or replaces the file of a closed segment. Only one thread at a time may write or remove files.
     ///
     /// - Throws: ``LogError`` if the disk is full or fails.
-    package func write(_ index: TimeIndex) throws(LogError) {
+    package func write(_ index: SegmentIndex) throws(LogError) {
         try fileSystem.createDirectory(folder)
         let path = "\(folder)/\(Self.name(index.firstIndex))"
         let draft = path + Self.draftSuffix
