@@ -72,6 +72,16 @@ package struct SegmentIndexBuilder: Sendable {
     }
 }
 
+extension SegmentVerifier {
+    /// The place after the last whole entry; nil before the first, and inside a transaction.
+    fileprivate var placeOutsideTransaction: SegmentIndex.Place? {
+        guard let state, state.openRun == nil else { return nil }
+        return SegmentIndex.Place(
+            index: state.index + 1, offset: state.segment.byteCount, chain: state.chain, file: state.file, position: state.position,
+            formatDescription: state.formatDescription)
+    }
+}
+
 /// Gathers what a ``SegmentIndex/Mark`` says about events that arrive in pieces. For a segment file, the header of an entry is an event, too.
 private struct EventSurvey: Sendable {
     var checksum = ChecksumAlgorithm.none

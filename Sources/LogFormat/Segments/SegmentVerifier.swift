@@ -105,14 +105,6 @@ public struct SegmentVerifier: Sendable {
     /// How many bytes of the file were taken.
     public var byteCount: UInt64 { offset + UInt64(cut.count) }
 
-    /// The place after the last whole entry; nil before the first, and inside a transaction.
-    var placeOutsideTransaction: SegmentIndex.Place? {
-        guard let state, state.openRun == nil else { return nil }
-        return SegmentIndex.Place(
-            index: state.index + 1, offset: state.segment.byteCount, chain: state.chain, file: state.file, position: state.position,
-            formatDescription: state.formatDescription)
-    }
-
     /// Checks the next bytes.
     ///
     /// - Parameter bytes: begin where the last call ended, and may end anywhere.
