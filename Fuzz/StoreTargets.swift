@@ -1,3 +1,5 @@
+import Common
+
 @testable import ObjectStore
 
 /// What an S3 server may answer: XML, errors, listings, ranges and times.
@@ -13,7 +15,7 @@ enum S3AnswerTarget: Target {
             status: statuses[Int(kind) % statuses.count], headers: ["content-range": header, "x-amz-bucket-region": header],
             body: Array(input[(end + 1)...]))
         precondition(!answer.failure.during("cannot read").message.utf8.contains(0x0A))
-        for time in [WireTime.seconds(http: header), WireTime.seconds(iso: header)] { _ = time.map(WireTime.basic) }
+        for time in [WireTime.seconds(http: header), WireTime.seconds(iso: header)] { _ = time.map { CompactTime.text(UInt64($0)) } }
         for range in [ObjectRange.suffix(4), .bytes(from: 6, count: 4), .bytes(from: .max, count: .max)] {
             guard let part = try? answer.part(for: range) else { continue }
             precondition(range.offsets(inObjectOf: part.objectBytes) == part.offset..<part.offset + UInt64(part.bytes.count))

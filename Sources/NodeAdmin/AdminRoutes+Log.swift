@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import FoundationEssentials
 import HTTPTypes
 
 /// Questions about this node's log.
@@ -71,12 +70,20 @@ extension LocateTarget {
 
     /// Reads a time of RFC 3339 from 1970 on. Foundation would round its fraction, and take 31 February for a day of March.
     private static func microseconds(_ text: String) -> UInt64? {
-        let pattern = /([0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2})(?:\.([0-9]{1,6}))?(?:Z|([+-])([01][0-9]):([0-5][0-9]))/
-        guard let (_, clock, fraction, sign, hours, minutes) = text.wholeMatch(of: pattern)?.output,
-            let date = try? Date("\(clock)Z", strategy: .iso8601), date.formatted(.iso8601) == "\(clock)Z"
-        else { return nil }
-        let offset = (Int(hours ?? "0") ?? 0) * 3600 + (Int(minutes ?? "0") ?? 0) * 60
-        guard let seconds = UInt64(exactly: Int(date.timeIntervalSince1970) + (sign == "-" ? offset : -offset)) else { return nil }
-        return seconds * 1_000_000 + (UInt64("\(fraction ?? "")000000".prefix(6)) ?? 0)
+        Array(text.utf8).withUnsafeBytes { (bytes) -> UInt64? in
+            var rest = bytes[...]
+            guard let date = rest.takeNumbers(4...4, "-", 2...2), rest.take("T"), let clock = rest.takeNumbers(2...2, ":", 2...2),
+                let fraction = rest.takeFraction(), case let time = CivilTime(date: date, clock: clock), time.exists
+            else { return nil }
+            var offset = 0
+            if !rest.take("Z") {
+                let isWest = rest.take("-")
+                guard isWest || rest.take("+"), let hours = rest.takeNumber(2...2), rest.take(":"), let minutes = rest.takeNumber(2...2),
+                    hours < 20, minutes < 60
+                else { return nil }
+                offset = (isWest ? -60 : 60) * (hours * 60 + minutes)
+            }
+            return rest.isEmpty ? UInt64(exactly: (time.secondsSince1970 - offset) * 1_000_000 + fraction) : nil
+        }
     }
 }

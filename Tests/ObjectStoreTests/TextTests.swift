@@ -1,3 +1,4 @@
+import Common
 import Testing
 
 @testable import ObjectStore
@@ -59,7 +60,7 @@ import Testing
     }
 
     @Test func `times are read and written in UTC`() {
-        #expect(WireTime.basic(1_798_761_661) == "20270101T000101Z")
+        #expect(CompactTime.text(1_798_761_661) == "20270101T000101Z")
         #expect(WireTime.seconds(iso: "2027-01-01T00:01:01.900Z") == 1_798_761_661)
         #expect(WireTime.seconds(http: "Fri, 01 Jan 2027 00:01:01 GMT") == 1_798_761_661)
         #expect(WireTime.seconds(iso: "2027-13-01T00:01:01Z") == nil && WireTime.seconds(http: "yesterday") == nil)

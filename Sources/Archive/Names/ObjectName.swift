@@ -1,3 +1,4 @@
+import Common
 import LogFormat
 
 /// The name of an object with bytes of a segment file: a ``SegmentName`` or a ``PieceName``.
@@ -143,4 +144,10 @@ private struct NameFields {
         ([Name.key(before: name.firstIndex, in: name.timeline)] + bounds + [name.chain.description]).joined(separator: "-") + ending
             + (name.isEncrypted ? encryptedEnding : "")
     }
+}
+
+/// The number with leading zeros. Hexadecimal digits are in lower case.
+func padded(_ number: UInt64, to digits: Int, radix: Int = 10) -> String {
+    let text = String(number, radix: radix)
+    return String(repeating: "0", count: max(0, digits - text.utf8.count)) + text
 }

@@ -1,3 +1,5 @@
+import Common
+
 /// The name of a timeline's folder: its start time and 8 random hexadecimal digits, such as `20261225T213000Z-3fa9c1d2`.
 ///
 /// Only one cluster writes into a timeline. Ids sort by their start times.

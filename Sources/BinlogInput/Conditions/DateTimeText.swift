@@ -1,3 +1,5 @@
+import Common
+
 /// A date, or a date with a time, as people write it: `2026-01-05`, `2026/1/5 13:05`, `20260105`, `2026-01-05T13:05:07.5+02:00`.
 ///
 /// The year comes first and has four digits, because other orders mean different dates in different countries.
@@ -49,13 +51,7 @@ struct DateTimeText {
     var value: Int64 { TemporalText.midnight(year: year, month: month, day: day) + microseconds }
 
     /// The number of days in the month; 31 for month 0.
-    private var dayCount: Int64 {
-        switch month {
-        case 4, 6, 9, 11: 30
-        case 2: year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
-        default: 31
-        }
-    }
+    private var dayCount: Int64 { Int64(CivilTime.dayCount(year: Int(year), month: Int(month))) }
 
     /// - Parameter minutes: the offset of the time zone from UTC; less than a day.
     private mutating func moveToUTC(minutes: Int64) {

@@ -65,31 +65,7 @@ struct LoginName {
 
     /// Reads `20261225T103000Z` or `20261225T103000.25Z`.
     private static func microseconds(_ text: Substring) throws(Flaw) -> UInt64 {
-        let flaw = Flaw(reason: "'\(text)' is not a time in UTC, such as 20261225T103000Z or 20261225T103000.25Z")
-        var rest = Array(text.utf8)[...]
-        func take(_ mark: Unicode.Scalar) -> Bool { rest.popFirst() == UInt8(ascii: mark) }
-        func number(_ digits: Int) -> UInt64? {
-            defer { rest = rest.dropFirst(digits) }
-            guard rest.count >= digits, rest.prefix(digits).allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains) else { return nil }
-            return UInt64(String(decoding: rest.prefix(digits), as: UTF8.self))
-        }
-        guard let year = number(4), let month = number(2), let day = number(2), take("T"), let hour = number(2), let minute = number(2),
-            let second = number(2), rest.popLast() == UInt8(ascii: "Z"), year >= 1970, day >= 1, hour < 24, minute < 60, second < 60
-        else { throw flaw }
-        var fraction: UInt64 = 0
-        if !rest.isEmpty {
-            guard take("."), (1...6).contains(rest.count) else { throw flaw }
-            rest += repeatElement(UInt8(ascii: "0"), count: 6 - rest.count)
-            guard let digits = number(6) else { throw flaw }
-            fraction = digits
-        }
-        // Years begin in March, as in `civilDate(daysSince1970:)`.
-        let years = month <= 2 ? year - 1 : year
-        let daysBeforeYear: UInt64 = years * 365 + years / 4 - years / 100 + years / 400
-        let daysBeforeMonth: UInt64 = (153 * ((month + 9) % 12) + 2) / 5
-        let days = max(daysBeforeYear + daysBeforeMonth + day, 719_469) - 719_469
-        guard civilDate(daysSince1970: days) == (year, month, day) else { throw flaw }
-        let seconds: UInt64 = days * 86400 + hour * 3600 + minute * 60 + second
-        return seconds * 1_000_000 + fraction
+        if let time = CompactTime.microseconds(text) { return time }
+        throw Flaw(reason: "'\(text)' is not a time in UTC, such as 20261225T103000Z or 20261225T103000.25Z")
     }
 }

@@ -27,7 +27,7 @@ struct HTTPRequest: Sendable {
     ///   - time: seconds since 1970.
     func signed(by credentials: StoreCredentials, region: String, bodyDigest: [UInt8], at time: Int) -> HTTPRequest {
         var request = self
-        let stamp = WireTime.basic(time)
+        let stamp = CompactTime.text(UInt64(clamping: time))
         request.headers["host"] = endpoint.authority
         request.headers["x-amz-date"] = stamp
         request.headers["x-amz-content-sha256"] = hex(bodyDigest)
