@@ -18,7 +18,7 @@ enum ValueTest: Sendable {
     case isIn([ColumnValue], hasNull: Bool)
     /// The same for a list of integers. It is sorted, because it may have thousands of values.
     case isAmong([Int128], hasNull: Bool)
-    case isLike(TextPattern, NearMiss)
+    case isLike(WildcardPattern, NearMiss)
 
     /// - Parameter scratch: memory for the value's text, if it is needed.
     func truth(of value: borrowing RowValue, _ scratch: inout ComparisonScratch) -> Truth {

@@ -84,7 +84,7 @@ struct ConditionCompiler {
         default: isBinary = false
         }
         guard let text = value.text else { throw error(at: value.place, "LIKE needs a text") }
-        return .isLike(TextPattern(text, escape: escape, isBinary: isBinary), condition.nearMiss)
+        return .isLike(WildcardPattern(text, .like(escape: escape), isBinary: isBinary, knowsCase: true), condition.nearMiss)
     }
 
     // MARK: - Notes

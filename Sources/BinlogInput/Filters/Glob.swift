@@ -7,11 +7,13 @@ import Common
 /// Backticks around it are ignored.
 package struct Glob: Hashable, Sendable {
     private let pattern: [UInt8]
+    private let wildcards: WildcardPattern
 
     package init(_ pattern: String) {
         let isQuoted = pattern.utf8.count > 1 && pattern.hasPrefix("`") && pattern.hasSuffix("`")
         let name = isQuoted ? String(pattern.dropFirst().dropLast()).replacing("``", with: "`") : pattern
         self.pattern = Array(name.utf8)
+        wildcards = WildcardPattern(name, .glob)
     }
 
     var text: String { String(decoding: pattern, as: UTF8.self) }
@@ -33,35 +35,5 @@ package struct Glob: Hashable, Sendable {
     }
 
     /// Whether the whole name matches the pattern. `?` stands for one byte, or for a whole character in UTF-8.
-    package func matches(_ name: some Collection<UInt8>) -> Bool {
-        let name = Array(name)
-        // The place of the last `*` in the pattern, and the end of the text in the name that this `*` stands for.
-        var star: (pattern: Int, name: Int)?
-        var (p, n) = (0, 0)
-        while n < name.count {
-            if p < pattern.count, pattern[p] == UInt8(ascii: "*") {
-                star = (p, n)
-                p += 1
-            } else if p < pattern.count, pattern[p] == UInt8(ascii: "?") {
-                p += 1
-                n = Self.characterEnd(name, n)
-            } else if p < pattern.count, pattern[p] == name[n] {
-                p += 1
-                n += 1
-            } else if let last = star {
-                star = (last.pattern, last.name + 1)
-                p = last.pattern + 1
-                n = last.name + 1
-            } else {
-                return false
-            }
-        }
-        return pattern[p...].allSatisfy { $0 == UInt8(ascii: "*") }
-    }
-
-    private static func characterEnd(_ name: [UInt8], _ start: Int) -> Int {
-        var end = start + 1
-        while end < name.count, name[end] & 0xc0 == 0x80 { end += 1 }
-        return end
-    }
+    package func matches(_ name: some Collection<UInt8>) -> Bool { Array(name).withUnsafeBytes { wildcards.matches($0) } }
 }
