@@ -170,16 +170,7 @@ package struct AdminClient: Sendable {
     }
 
     /// A name as a part of a path. All characters but letters, digits, `-`, `.`, `_` and `~` are percent-encoded (RFC 3986, section 2.3).
-    package static func encoded(pathPart name: String) -> String {
-        name.utf8.reduce(into: "") { text, byte in
-            let character = Character(UnicodeScalar(byte))
-            if byte < 0x80, character.isLetter || character.isNumber || "-._~".contains(character) {
-                text.append(character)
-            } else {
-                text += "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
-            }
-        }
-    }
+    package static func encoded(pathPart name: String) -> String { PercentCoding.encoded(name) }
 
     /// Asks the nodes in turn until one answers.
     private func send(_ method: HTTPMethod, _ path: String, _ body: [UInt8]? = nil) async throws(ClusterError) -> Answer {

@@ -41,21 +41,11 @@ struct OptionFile {
         guard !openPaths.contains(path), openPaths.count <= Self.maxIncludeDepth else {
             return skip(path, "files include each other")
         }
-        // Without O_NONBLOCK, a named pipe would make this wait.
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else { return skip(path, String(cString: strerror(errno))) }
-        defer { close(descriptor) }
-        var status = stat()
+        var bytes: [UInt8]
         // A link to /dev/null is a common way to have no options.
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT != S_IFCHR else { return }
-        guard status.st_mode & S_IFMT == S_IFREG else { return skip(path, "it is not an ordinary file") }
-        guard status.st_mode & S_IWOTH == 0 else { return skip(path, "everyone may write it; run chmod 600 \(path)") }
-        guard status.st_size <= Self.maxBytes else { return skip(path, "it is larger than \(Self.maxBytes >> 20) MiB") }
-        var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
+        do { bytes = try ShortFile.readProtected(path, maxBytes: Self.maxBytes) } catch { return skip(path, error.reason) }
         defer { explicit_bzero(&bytes, bytes.count) }
-        let count = Glibc.read(descriptor, &bytes, bytes.count)
-        guard count >= 0 else { return skip(path, String(cString: strerror(errno))) }
-        var text = SavedText.utf8(bytes[..<count])
+        var text = SavedText.utf8(bytes)
         defer { explicit_bzero(&text, text.count) }
         openPaths.append(path)
         parse(text[...], of: path)

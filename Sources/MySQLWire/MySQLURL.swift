@@ -129,37 +129,11 @@ public struct MySQLURL: Hashable, Sendable {
     }
 
     private static func percentDecoded(_ text: Substring) throws(CodecError) -> String {
-        var bytes: [UInt8] = []
-        var input = text.utf8.makeIterator()
-        while let byte = input.next() {
-            guard byte == UInt8(ascii: "%") else {
-                bytes.append(byte)
-                continue
-            }
-            guard let high = input.next().flatMap(hexDigit), let low = input.next().flatMap(hexDigit) else {
-                throw CodecError(.invalid, at: 0, "a % in a MySQL URL is followed by two hexadecimal digits (write % itself as %25)")
-            }
-            bytes.append(high << 4 | low)
+        guard let bytes = PercentCoding.bytes(text) else {
+            throw CodecError(.invalid, at: 0, "a % in a MySQL URL is followed by two hexadecimal digits (write % itself as %25)")
         }
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    private static func hexDigit(_ byte: UInt8) -> UInt8? {
-        Character(UnicodeScalar(byte)).hexDigitValue.map(UInt8.init)
-    }
-
-    private static func percentEncoded(_ text: String) -> String {
-        var encoded = ""
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"),
-                UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"), UInt8(ascii: "~"), UInt8(ascii: "/"):
-                encoded.unicodeScalars.append(UnicodeScalar(byte))
-            default:
-                let digits = String(byte, radix: 16, uppercase: true)
-                encoded += digits.count == 1 ? "%0" + digits : "%" + digits
-            }
-        }
-        return encoded
-    }
+    private static func percentEncoded(_ text: String) -> String { PercentCoding.encoded(text, keeping: "/") }
 }

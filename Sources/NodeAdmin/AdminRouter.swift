@@ -103,26 +103,9 @@ package struct AdminPath: Hashable, Sendable {
                 guard part == text else { return nil }
                 continue
             }
-            guard let value = Self.decoded(text) else { return nil }
+            guard let value = PercentCoding.decoded(text) else { return nil }
             parameters[String(part.dropFirst().dropLast())] = value
         }
         return parameters
     }
-
-    /// Nil if a percent sign is not followed by two digits, or the result is not UTF-8.
-    private static func decoded(_ text: Substring) -> String? {
-        var bytes: [UInt8] = []
-        var rest = text.utf8[...]
-        while let byte = rest.popFirst() {
-            guard byte == UInt8(ascii: "%") else {
-                bytes.append(byte)
-                continue
-            }
-            guard let high = rest.popFirst().flatMap(digit), let low = rest.popFirst().flatMap(digit) else { return nil }
-            bytes.append(high << 4 | low)
-        }
-        return String(validating: bytes, as: UTF8.self)
-    }
-
-    private static func digit(_ byte: UInt8) -> UInt8? { Character(UnicodeScalar(byte)).hexDigitValue.map(UInt8.init) }
 }

@@ -13,17 +13,14 @@ package enum PasswordInput {
     ///
     /// - Throws: ``PasswordFileError`` with a phrase that begins with the path.
     package static func read(file path: String) throws(PasswordFileError) -> SecretBytes {
-        guard let stream = fopen(path, "re") else { throw PasswordFileError("\(path) cannot be read: \(String(cString: strerror(errno)))") }
-        defer { fclose(stream) }
-        var line = [UInt8](repeating: 0, count: maxBytes)
+        var line: [UInt8]
+        do { line = try ShortFile.read(path, upTo: maxBytes) } catch { throw PasswordFileError("\(path) cannot be read: \(error.reason)") }
         defer { explicit_bzero(&line, line.count) }
-        let count = fread(&line, 1, line.count, stream)
-        guard ferror(stream) == 0 else { throw PasswordFileError("\(path) cannot be read: \(String(cString: strerror(errno)))") }
-        var text = SavedText.utf8(line[..<count])
+        var text = SavedText.utf8(line)
         defer { explicit_bzero(&text, text.count) }
         let end = text.firstIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
         guard end ?? text.count > 0 else { throw PasswordFileError("\(path) is empty; write the secret to its first line") }
-        guard end != nil || count < line.count else { throw PasswordFileError("\(path): a secret must have less than \(line.count) bytes") }
+        guard end != nil || line.count < maxBytes else { throw PasswordFileError("\(path): a secret must have less than \(maxBytes) bytes") }
         return SecretBytes(text[..<(end ?? text.count)])
     }
 

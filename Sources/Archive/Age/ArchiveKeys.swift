@@ -63,13 +63,12 @@ package struct ArchiveKeys: Equatable, Sendable {
     ///
     /// - Throws: ``Problem`` with a phrase that begins with the path.
     package init(file path: String) throws(Problem) {
-        func unreadable() -> Problem { Problem(description: "\(path) cannot be read: \(String(cString: strerror(errno)).lowercased())") }
-        guard let file = fopen(path, "re") else { throw unreadable() }
-        defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: Self.maxFileBytes + 1)
-        let count = fread(&bytes, 1, bytes.count, file)
-        guard ferror(file) == 0 else { throw unreadable() }
-        do { try self.init(keyFile: bytes[..<count]) } catch { throw Problem(description: "\(path): \(error)") }
+        var bytes: [UInt8]
+        do { bytes = try ShortFile.read(path, upTo: Self.maxFileBytes + 1) } catch {
+            throw Problem(description: "\(path) cannot be read: \(error.reason.lowercased())")
+        }
+        defer { explicit_bzero(&bytes, bytes.count) }
+        do { try self.init(keyFile: bytes) } catch { throw Problem(description: "\(path): \(error)") }
     }
 
     /// What a line is that is not a key.

@@ -14,8 +14,9 @@ package enum KeyFile {
     /// - Parameter makesKey: whether a secret may be created. A new one is useless to a cluster whose passwords were encrypted with another.
     /// - Throws: ``NodeError`` if a line is not a secret.
     static func read(_ path: String, makesKey: Bool) throws(NodeError) -> [SecretKey] {
-        var descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        if descriptor < 0, errno == ENOENT {
+        var text: [UInt8]
+        do { text = try ShortFile.read(path, upTo: maxBytes) } catch {
+            guard error.openError == ENOENT else { throw NodeError("the secret file \(path) cannot be read: \(error.reason)") }
             guard makesKey else {
                 throw NodeError(
                     """
@@ -24,20 +25,10 @@ package enum KeyFile {
                     """)
             }
             try create(path)
-            descriptor = open(path, O_RDONLY | O_CLOEXEC)
+            return try read(path, makesKey: false)
         }
-        guard descriptor >= 0 else { throw NodeError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
-        defer { close(descriptor) }
-        var text = [UInt8](repeating: 0, count: maxBytes)
-        var count = 0
-        while count < text.count {
-            let taken = text[count...].withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
-            if taken < 0, errno == EINTR { continue }
-            guard taken >= 0 else { throw NodeError("the secret file \(path) cannot be read: \(String(cString: strerror(errno)))") }
-            guard taken > 0 else { break }
-            count += taken
-        }
-        guard count < text.count, let keys = keys(in: text.prefix(count)) else {
+        defer { explicit_bzero(&text, text.count) }
+        guard text.count < maxBytes, let keys = keys(in: text) else {
             throw NodeError(
                 """
                 the secret file \(path) must have 1 to \(maxKeys) lines, each with a secret of 64 hexadecimal digits; create one with: \

@@ -1,4 +1,4 @@
-import Glibc
+import Common
 
 /// An access key of S3. Its description shows only the key's id.
 ///
@@ -94,15 +94,11 @@ func trimmed(_ text: Substring) -> String {
 ///
 /// - Parameter failure: the code of the error if it cannot be read.
 func readSmallFile(_ path: String, failure: StoreError.Code) throws(StoreError) -> String {
-    func unreadable() -> StoreError { StoreError(failure, "\(path) cannot be read: \(String(cString: strerror(errno)).lowercased())") }
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw unreadable() }
-    defer { close(descriptor) }
-    var (bytes, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 16 << 10))
-    while bytes.count <= 1 << 20 {
-        let count = read(descriptor, &buffer, buffer.count)
-        if count == 0 { return String(decoding: bytes, as: UTF8.self) }
-        if count > 0 { bytes += buffer[..<count] } else if errno != EINTR { throw unreadable() }
+    let maxBytes = 1 << 20
+    let bytes: [UInt8]
+    do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch {
+        throw StoreError(failure, "\(path) cannot be read: \(error.reason.lowercased())")
     }
-    throw StoreError(failure, "\(path) has more than 1 MiB")
+    guard bytes.count <= maxBytes else { throw StoreError(failure, "\(path) has more than 1 MiB") }
+    return String(decoding: bytes, as: UTF8.self)
 }

@@ -66,7 +66,7 @@ package struct StoreURL: Hashable, Sendable, CustomStringConvertible {
         var parameters: [(name: String, value: String?)] = []
         if case .s3(let location) = place { parameters = location.parameters }
         let query = (parameters + [("timeline", timeline)]).compactMap { name, value in
-            value.map { "\(name)=\(percentEncoded($0, keeping: "/:[]"))" }
+            value.map { "\(name)=\(PercentCoding.encoded($0, keeping: "/:[]"))" }
         }
         return location(of: "") + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
     }
@@ -75,7 +75,7 @@ package struct StoreURL: Hashable, Sendable, CustomStringConvertible {
     package func location(of name: String) -> String {
         let root =
             switch place {
-            case .folder(let path): "file://" + percentEncoded(path, keeping: "/")
+            case .folder(let path): "file://" + PercentCoding.encoded(path, keeping: "/")
             case .s3(let location): "s3://" + location.bucket + (location.prefix.isEmpty ? "" : "/" + location.prefix)
             }
         return name.isEmpty ? root : root + "/" + name
@@ -84,7 +84,7 @@ package struct StoreURL: Hashable, Sendable, CustomStringConvertible {
     static func refusal(_ reason: String) -> StoreError { StoreError(.invalidSetting, "the URL of an archive " + reason) }
 
     private static func decoded(_ text: Substring) throws(StoreError) -> String {
-        guard let decoded = percentDecoded(text), !decoded.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else {
+        guard let decoded = PercentCoding.decoded(text), !decoded.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else {
             throw refusal("has a control character, or a % that is not the code of a character (write % itself as %25)")
         }
         return decoded
@@ -205,33 +205,4 @@ package struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// Without the path.
     package var description: String { (usesTLS ? "https://" : "http://") + authority }
-}
-
-/// Writes all bytes as `%XX`, except letters, digits, `-._~` and those of `kept`.
-func percentEncoded(_ text: String, keeping kept: String = "") -> String {
-    var encoded = ""
-    for byte in text.utf8 {
-        if ObjectNames.isPlain(byte) || byte == UInt8(ascii: "~") || kept.utf8.contains(byte) {
-            encoded.unicodeScalars.append(Unicode.Scalar(byte))
-        } else {
-            encoded += (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-        }
-    }
-    return encoded
-}
-
-/// Nil if a `%` is not followed by two hexadecimal digits, or the result is not UTF-8.
-func percentDecoded(_ text: Substring) -> String? {
-    var bytes: [UInt8] = []
-    var input = text.utf8.makeIterator()
-    func digit() -> UInt8? { input.next().flatMap { Character(Unicode.Scalar($0)).hexDigitValue }.map(UInt8.init) }
-    while let byte = input.next() {
-        if byte == UInt8(ascii: "%") {
-            guard let high = digit(), let low = digit() else { return nil }
-            bytes.append(high << 4 | low)
-        } else {
-            bytes.append(byte)
-        }
-    }
-    return String(validating: bytes, as: UTF8.self)
 }

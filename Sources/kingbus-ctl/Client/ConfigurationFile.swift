@@ -36,24 +36,19 @@ struct ConfigurationFile: Hashable {
 
     /// Reads the file. If it does not exist, or the user may not read it, there are no settings.
     init(reading path: String, home: String?) throws(ClusterError) {
-        guard let stream = fopen(path, "re") else {
-            guard [ENOENT, ENOTDIR, EACCES].contains(errno) else { throw Self.unreadable(path) }
+        let bytes: [UInt8]
+        do { bytes = try ShortFile.read(path, upTo: Self.maxBytes) } catch {
+            guard let number = error.openError, [ENOENT, ENOTDIR, EACCES].contains(number) else {
+                throw ClusterError(.usage, "\(path) cannot be read: \(error.reason)")
+            }
             self.init()
             return
         }
-        defer { fclose(stream) }
-        var bytes = [UInt8](repeating: 0, count: Self.maxBytes)
-        let count = fread(&bytes, 1, bytes.count, stream)
-        guard ferror(stream) == 0 else { throw Self.unreadable(path) }
-        guard count < bytes.count else { throw ClusterError(.usage, "\(path) is too large for a configuration file") }
-        guard let text = String(validating: SavedText.utf8(bytes[..<count]), as: UTF8.self) else {
+        guard bytes.count < Self.maxBytes else { throw ClusterError(.usage, "\(path) is too large for a configuration file") }
+        guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
             throw ClusterError(.usage, "\(path) is not UTF-8")
         }
         try self.init(parsing: text, path: path, home: home)
-    }
-
-    private static func unreadable(_ path: String) -> ClusterError {
-        ClusterError(.usage, "\(path) cannot be read: \(String(cString: strerror(errno)))")
     }
 
     // MARK: - Parsing

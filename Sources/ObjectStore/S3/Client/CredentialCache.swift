@@ -1,3 +1,4 @@
+import Common
 import FoundationEssentials
 import NIOCore
 import Synchronization
@@ -124,7 +125,7 @@ final class CredentialCache: Sendable {
         do { role = try ask("GET", roles, session) } catch {
             throw error.code == .notFound ? StoreError(.noCredentials, "the instance has no role") : error
         }
-        return try decoded(ask("GET", roles + percentEncoded(role, keeping: "+=,@"), session))
+        return try decoded(ask("GET", roles + PercentCoding.encoded(role, keeping: "+=,@"), session))
     }
 
     private static func body(of request: HTTPRequest, send: Send) throws(StoreError) -> String {

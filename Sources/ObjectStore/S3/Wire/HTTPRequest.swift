@@ -17,7 +17,7 @@ struct HTTPRequest: Sendable {
 
     /// Sorted, and with `=` also after a name without a value, as a signature needs it.
     static func encoded(_ query: [String: String]) -> String {
-        query.sorted { $0.key < $1.key }.map { percentEncoded($0) + "=" + percentEncoded($1) }.joined(separator: "&")
+        query.sorted { $0.key < $1.key }.map { PercentCoding.encoded($0) + "=" + PercentCoding.encoded($1) }.joined(separator: "&")
     }
 
     /// The request with AWS's Signature Version 4 over all its headers (S3 API Reference, "Authenticating Requests").
