@@ -90,8 +90,10 @@ let package = Package(
         module("MySQLWire", ["CLibcrypto", "CZlib", "CZstd", "Common"]),
         // The format of Kingbus's own log: entries, segments, their indexes, and the replicated state with all settings.
         module("LogFormat", ["CLibcrypto", "Common", "MySQLWire"]),
-        // Reads the row changes of binlog files, and exports the three modules before it.
-        module("KingbusBinlog", ["Common", "LogFormat", "MySQLWire"]),
+        // Reads the events of a file, also a compressed one, for the library, the tools and the node. It has no public declarations.
+        module("BinlogReader", ["Common", "LogFormat"]),
+        // Reads the row changes of binlog files, and exports Common, MySQLWire and LogFormat.
+        module("KingbusBinlog", ["BinlogReader", "Common", "LogFormat", "MySQLWire"]),
 
         // MARK: - Parts of several programs
 
@@ -116,7 +118,10 @@ let package = Package(
         // Files, data directories, archives and servers as inputs of the tools, with their filters and options.
         module(
             "BinlogInput",
-            ["Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Terminal", argumentParser]),
+            [
+                "Archive", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Terminal",
+                argumentParser,
+            ]),
 
         // MARK: - Parts of the node
 
@@ -151,8 +156,8 @@ let package = Package(
         module(
             "NodeFailover",
             [
-                "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeUpstream", logging,
-                nioCore, subprocess,
+                "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeUpstream",
+                logging, nioCore, subprocess,
             ]),
         // The HTTP server: the table of routes, their description, and the live page.
         module(
@@ -198,19 +203,22 @@ let package = Package(
         program(
             "kingbus-ctl",
             [
-                "Archive", "BinlogInput", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network",
-                "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
+                "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
+                "Network", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
             ]),
         // Prints, searches and verifies binlogs.
         program(
             "binlog-inspect",
-            ["BinlogInput", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "ToolArguments", argumentParser]),
+            [
+                "BinlogInput", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "ToolArguments",
+                argumentParser,
+            ]),
         // Undoes row changes.
         program(
             "flashback",
             [
-                "Archive", "BinlogInput", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal",
-                "ToolArguments", argumentParser, nioCore, nioPosix,
+                "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
+                "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
             ]),
 
         // MARK: - Tests
@@ -231,7 +239,7 @@ let package = Package(
         // The client, with a scripted server.
         tests("MySQLClientTests", ["Common", "MySQLClient", "MySQLWire", "TestSupport"]),
         // S3 and folders as stores.
-        tests("ObjectStoreTests", ["ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
+        tests("ObjectStoreTests", ["Common", "ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
         // The archive's objects, in a store in memory.
         tests("ArchiveTests", ["Archive", "Common", "LogFormat", "LogStore", "ObjectStore", "TestSupport"]),
         // The parts of a node on embedded event loops, and the manual against the code.
@@ -262,11 +270,11 @@ let package = Package(
         tests(
             "InspectTests",
             [
-                "BinlogInput", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "TestSupport", "ToolArguments",
-                "binlog-inspect", argumentParser,
+                "BinlogInput", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "TestSupport",
+                "ToolArguments", "binlog-inspect", argumentParser,
             ]),
         // flashback, with small files.
-        tests("FlashbackTests", ["BinlogInput", "Common", "LogFormat", "Terminal", "TestSupport", "flashback", argumentParser]),
+        tests("FlashbackTests", ["BinlogInput", "BinlogReader", "Common", "LogFormat", "TestSupport", "flashback", argumentParser]),
         // The programs, with real MySQL and MariaDB servers.
         tests(
             "IntegrationTests",

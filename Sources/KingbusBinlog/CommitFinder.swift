@@ -10,6 +10,10 @@ final class CommitFinder {
         /// The place of its first event, and the place after its last one.
         var start: EventStream.Position
         var end: EventStream.Position
+        /// Whether it is committed by a later transaction. Its rows may then be before those that were returned last.
+        fileprivate(set) var isPrepared = false
+        /// The parts of a prepared transaction that are in compressed files, by the indexes of these files.
+        fileprivate(set) var copies: [Int: FileCopier.Copy] = [:]
         fileprivate var hasRows = false
         /// The first reason why its rows are not known.
         fileprivate var problem: RowChangeError?
@@ -29,7 +33,9 @@ final class CommitFinder {
     /// More than servers can have prepared at once.
     private static let maxPreparedXA = 1 << 16
 
+    private let paths: [String]
     private let events: EventStream
+    private let copier = FileCopier()
     private var boundary = TransactionBoundary()
     private var relay = RelayLogState()
     /// Nil between transactions.
@@ -40,7 +46,10 @@ final class CommitFinder {
     private var lacksBeginning = false
 
     /// - Parameter paths: at least one before ``next()`` is called.
-    init(paths: [String]) { events = EventStream(paths: paths) }
+    init(paths: [String]) {
+        self.paths = paths
+        events = EventStream(paths: paths)
+    }
 
     /// The next transaction; nil after the last one.
     ///
@@ -128,7 +137,7 @@ final class CommitFinder {
         // After a new connection, a replica of MySQL asks for the whole transaction again.
         let next = try begin(header).gtid
         abandon()
-        events.move(to: events.position)
+        events.repeatEvent(header)
         if next == nil || next != transaction.gtid { throw events.error(.incomplete, "the rest of \(transaction.name) is missing") }
     }
 
@@ -159,7 +168,9 @@ final class CommitFinder {
             guard prepared.count < Self.maxPreparedXA else {
                 throw events.error(.unsupported, "more than \(Self.maxPreparedXA) XA transactions are prepared and not decided")
             }
-            prepared[xid] = last
+            transaction.isPrepared = true
+            if events.hasCompressedFile, last.hasRows, last.problem == nil { transaction.copies = try copies(of: last) }
+            prepared[xid] = transaction
             return nil
         case .decision(let xid, let isCommit):
             let earlier = prepared.removeValue(forKey: xid)
@@ -173,6 +184,18 @@ final class CommitFinder {
         }
         if let problem = transaction.problem { throw problem }
         return transaction.hasRows ? transaction : nil
+    }
+
+    private func copies(of transaction: Transaction) throws(RowChangeError) -> [Int: FileCopier.Copy] {
+        let (start, end) = (transaction.start, transaction.end)
+        var copies: [Int: FileCopier.Copy] = [:]
+        for file in start.file...end.file {
+            let range = (file == start.file ? start.offset : UInt64(BinlogMagic.byteCount))..<(file == end.file ? end.offset : .max)
+            do { copies[file] = try copier.copy(range, of: paths[file], at: file) } catch {
+                throw RowChangeError(error, path: paths[file], offset: range.lowerBound)
+            }
+        }
+        return copies
     }
 
     // MARK: - What transactions change

@@ -8,9 +8,9 @@ public struct RowChangeError: Error, Hashable, Sendable, CustomStringConvertible
 
         /// A file cannot be opened or read. The reading ends.
         public static let unreadable = Code(description: "unreadable")
-        /// A checksum is wrong, or the bytes are not a binlog. The reading ends.
+        /// A checksum is wrong, the bytes are not a binlog, or a compressed file is not complete. The reading ends.
         public static let damaged = Code(description: "damaged")
-        /// A file is encrypted or compressed, or has events that cannot be decoded. The reading ends.
+        /// A file is encrypted, is compressed by another program than gzip or zstd, or has events that cannot be decoded. The reading ends.
         public static let unsupported = Code(description: "unsupported")
         /// The beginning or the end of a transaction is not in the files. The reading can continue with the next transaction.
         public static let incomplete = Code(description: "incomplete")
@@ -21,7 +21,7 @@ public struct RowChangeError: Error, Hashable, Sendable, CustomStringConvertible
     public let code: Code
     /// The file, as the caller has named it.
     public let path: String
-    /// The byte of the file at which the event begins.
+    /// The byte of the file at which the event begins. In a compressed file, it counts the decompressed bytes.
     public let offset: UInt64
     /// What is wrong, as a phrase for people. Its words may change.
     public let reason: String
@@ -30,4 +30,11 @@ public struct RowChangeError: Error, Hashable, Sendable, CustomStringConvertible
 
     /// Whether the reading can continue.
     var isOfOneTransaction: Bool { code == .incomplete || code == .unknownRows }
+}
+
+extension RowChangeError {
+    /// The error of a reader of files.
+    init(_ error: ToolError, path: String, offset: UInt64) {
+        self.init(code: error.code == .damaged ? .damaged : .unreadable, path: path, offset: offset, reason: error.reason)
+    }
 }

@@ -12,10 +12,17 @@ import Common
 /// it throws an error. DDL is skipped, also if it removes rows, as TRUNCATE does.
 ///
 /// It needs memory for the largest event and one row, whatever the size of a transaction or a file is. Use it from one thread at a time.
+///
+/// Files of gzip and zstd are decompressed while they are read. Their XA transactions wait for their XA COMMIT in a temporary file.
 public final class RowChangeReader {
+    private let paths: [String]
     private let finder: CommitFinder
-    /// Reads each transaction for the second time.
-    private let events: EventStream
+    /// Reads transactions for the second time. It never goes back, because a compressed file would be read from its beginning again.
+    private let forward: EventStream
+    /// Goes back to the XA transactions of files that are not compressed.
+    private let backward: EventStream
+    /// Reads the transaction whose rows are returned.
+    private var events: EventStream
     private let decoder = RowChangeDecoder()
     /// The transaction whose rows are returned.
     private var transaction: CommitFinder.Transaction?
@@ -24,8 +31,11 @@ public final class RowChangeReader {
     /// - Parameter paths: Ordinary files in the order in which the server wrote them. An XA transaction, and a transaction of relay logs, may
     ///   end in a later file than it begins. A file is opened when it is needed, and is read up to the size that it has then.
     public init(paths: [String]) {
+        self.paths = paths
         finder = CommitFinder(paths: paths)
-        events = EventStream(paths: paths)
+        forward = EventStream(paths: paths)
+        backward = EventStream(paths: paths)
+        events = forward
         isAtEnd = paths.isEmpty
     }
 
@@ -40,6 +50,8 @@ public final class RowChangeReader {
                 transaction = nil
                 guard let committed = try finder.next() else { break }
                 transaction = committed
+                events = committed.isPrepared ? backward : forward
+                if !committed.copies.isEmpty { events = EventStream(paths: paths, copies: committed.copies) }
                 events.move(to: committed.start)
                 decoder.adopt(committed.end.format)
             }

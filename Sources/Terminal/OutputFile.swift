@@ -1,3 +1,4 @@
+import Common
 import Glibc
 
 /// The output of a tool: stdout, or a file that gets its name when it is complete.

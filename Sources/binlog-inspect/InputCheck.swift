@@ -1,4 +1,5 @@
 import BinlogInput
+import BinlogReader
 import Common
 import LogFormat
 import LogStore

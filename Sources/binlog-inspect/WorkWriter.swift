@@ -1,6 +1,6 @@
 import BinlogInput
+import BinlogReader
 import Common
-import Terminal
 
 /// Gathers the wanted events in work units (``WorkUnit``), and hands these to the threads that print.
 struct WorkWriter: ~Copyable {

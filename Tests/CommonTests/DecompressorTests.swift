@@ -4,7 +4,7 @@ import Common
 import Testing
 
 @Suite struct DecompressorTests {
-    private static func compressed(_ bytes: [UInt8], _ format: CompressionFormat) -> [UInt8] {
+    static func compressed(_ bytes: [UInt8], _ format: CompressionFormat) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: ZSTD_compressBound(bytes.count) + 1024) { buffer, count in
             count = bytes.withUnsafeBufferPointer { source in
                 guard format == .gzip else {

@@ -20,10 +20,10 @@ func orders(in path: String) throws -> [String] {
 
 /// ``RowChangeReader``, and the example of docs/library.md, which is the function above.
 @Suite struct LibraryTests {
-    private static let (mysql, mariaDB) = ("changes-mysql-9.7.4.000002", "changes-mariadb-10.11.000002")
+    static let (mysql, mariaDB) = ("changes-mysql-9.7.4.000002", "changes-mariadb-10.11.000002")
 
     /// All changes. After an error, the reading continues.
-    private static func read(_ paths: [String]) -> (changes: [RowChange], errors: [RowChangeError]) {
+    static func read(_ paths: [String]) -> (changes: [RowChange], errors: [RowChangeError]) {
         let reader = RowChangeReader(paths: paths)
         var result: (changes: [RowChange], errors: [RowChangeError]) = ([], [])
         while true {
@@ -145,9 +145,12 @@ func orders(in path: String) throws -> [String] {
         fields.append(lengthEncoded: UInt64(events.count))
         let head = BinlogMagic.plain + outer.format("9.7.4", checksum: ChecksumAlgorithm.crc32) + outer.gtid(1)
         let folder = try TemporaryFolder()
-        let (changes, errors) = Self.read([try folder.write(head + outer.event(.transactionPayload, fields + [0] + events))])
-        #expect(errors == [])
-        #expect(changes.map(\.after) == values.map { [.bytes($0)] })
+        let file = head + outer.event(.transactionPayload, fields + [0] + events)
+        for bytes in [file, DecompressorTests.compressed(file, .gzip), DecompressorTests.compressed(file, .zstd)] {
+            let (changes, errors) = Self.read([try folder.write(bytes)])
+            #expect(errors == [])
+            #expect(changes.map(\.after) == values.map { [.bytes($0)] })
+        }
     }
 
     @Test func `files that cannot be read end the reading`() throws {
@@ -156,7 +159,7 @@ func orders(in path: String) throws -> [String] {
         let segment = try #require(FileManager.default.contentsOfDirectory(atPath: segments).sorted().first)
         let cases: [(String, RowChangeError.Code)] = [
             (folder.path("none"), .unreadable), (segments, .unreadable), (try folder.write([], "empty"), .damaged),
-            (try folder.write([0x1f, 0x8b, 8, 0], "packed"), .unsupported),
+            (try folder.write([0x1f, 0x8b, 8, 0], "gzip"), .damaged), (try folder.write([0xfd, 0x37, 0x7a, 0x58], "xz"), .unsupported),
             (Corpus.path("mariadb-10.11.19-encrypted.000001"), .unsupported),
             ("\(segments)/\(segment)", .unsupported),
         ]

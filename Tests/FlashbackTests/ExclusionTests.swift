@@ -1,7 +1,6 @@
 import ArgumentParser
 import BinlogInput
 import Common
-import Terminal
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
+import Common
 import LogFormat
-import Terminal
 import TestSupport
 import Testing
 

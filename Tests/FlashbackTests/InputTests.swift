@@ -1,7 +1,6 @@
 import BinlogInput
 import Common
 import Glibc
-import Terminal
 import TestSupport
 import Testing
 

@@ -1,6 +1,6 @@
 import BinlogInput
+import BinlogReader
 import Common
-import Terminal
 import TestSupport
 import Testing
 

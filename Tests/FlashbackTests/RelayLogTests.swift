@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 import TestSupport
 import Testing
 

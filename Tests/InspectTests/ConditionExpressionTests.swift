@@ -1,4 +1,5 @@
 import BinlogInput
+import Common
 import Terminal
 import TestSupport
 import Testing

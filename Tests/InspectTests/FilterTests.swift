@@ -2,7 +2,6 @@ import BinlogInput
 import Common
 import Foundation
 import Synchronization
-import Terminal
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
+import Common
 import Foundation
-import Terminal
 import TestSupport
 import Testing
 

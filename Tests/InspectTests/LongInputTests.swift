@@ -3,7 +3,6 @@ import BinlogInput
 import Common
 import Foundation
 import MySQLWire
-import Terminal
 import TestSupport
 import Testing
 

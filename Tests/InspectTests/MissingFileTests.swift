@@ -2,7 +2,6 @@ import Common
 import Foundation
 import LogFormat
 import MySQLClient
-import Terminal
 import TestSupport
 import Testing
 

@@ -1,3 +1,4 @@
+import Common
 import Terminal
 import TestSupport
 import Testing

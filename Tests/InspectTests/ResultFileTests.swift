@@ -1,4 +1,5 @@
 import ArgumentParser
+import Common
 import Terminal
 import TestSupport
 import Testing

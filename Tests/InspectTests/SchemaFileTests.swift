@@ -1,7 +1,6 @@
 import BinlogInput
 import Common
 import Foundation
-import Terminal
 import TestSupport
 import Testing
 

@@ -4,7 +4,6 @@ import Glibc
 import LogFormat
 import LogStore
 import Synchronization
-import Terminal
 
 /// An archive as an input. Its end is fixed when it is opened, so each pass of a tool reads the same entries.
 ///

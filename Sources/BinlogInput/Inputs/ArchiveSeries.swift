@@ -1,7 +1,7 @@
 import Archive
+import Common
 import LogFormat
 import LogStore
-import Terminal
 
 /// A segment of an archive: one object, or the pieces of a segment that is not closed.
 package struct ArchivedPart {

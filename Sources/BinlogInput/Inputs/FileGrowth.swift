@@ -1,9 +1,10 @@
+import BinlogReader
+import Common
 import Glibc
 import MySQLClient
-import Terminal
 
 /// Waits at the end of a file until the server writes more, and detects when the server has begun the next file.
-package final class FileGrowth {
+package final class FileGrowth: GrowingFile {
     private static let pauseMilliseconds: UInt64 = 100
 
     /// The file after this one, which has the next number; nil if the name does not end in a number.

@@ -5,7 +5,6 @@ import LogStore
 import MySQLClient
 import MySQLWire
 import ObjectStore
-import Terminal
 
 extension ToolError {
     /// The error for an archive.

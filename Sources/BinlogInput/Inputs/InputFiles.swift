@@ -1,10 +1,10 @@
+import BinlogReader
 import Common
 import LogFormat
 import LogStore
 import MySQLClient
 import MySQLWire
 import Synchronization
-import Terminal
 
 /// How ``InputFiles`` reads an input.
 package struct InputOptions {

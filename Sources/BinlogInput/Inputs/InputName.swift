@@ -1,3 +1,4 @@
+import BinlogReader
 import Common
 import Glibc
 

@@ -1,7 +1,6 @@
 import Common
 import Glibc
 import LogStore
-import Terminal
 
 /// Reads the segments of a data directory in order, and detects missing files.
 ///

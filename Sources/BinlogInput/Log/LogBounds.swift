@@ -2,7 +2,6 @@ import Common
 import Glibc
 import LogFormat
 import LogStore
-import Terminal
 
 /// The last entry of a data directory that may be printed, and the last one that is known to have been durable.
 package struct LogBounds: Sendable {

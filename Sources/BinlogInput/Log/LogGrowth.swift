@@ -1,7 +1,7 @@
+import Common
 import LogFormat
 import LogStore
 import MySQLClient
-import Terminal
 
 /// Follows the log of a running node: finds out which entries are committed, and waits for more.
 ///

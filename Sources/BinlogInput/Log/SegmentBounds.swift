@@ -1,6 +1,6 @@
+import Common
 import Glibc
 import LogStore
-import Terminal
 
 /// The entries of a segment file that may be printed if the user named the file, and not its data directory.
 package struct SegmentBounds {

@@ -2,7 +2,6 @@ import Archive
 import ArgumentParser
 import Common
 import ObjectStore
-import Terminal
 
 /// The options of all commands that read an archive without a cluster.
 package struct ArchiveOptions: ParsableArguments, Sendable {

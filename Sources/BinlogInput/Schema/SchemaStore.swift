@@ -1,8 +1,8 @@
+import BinlogReader
 import Common
 import Glibc
 import MySQLClient
 import MySQLWire
-import Terminal
 
 /// The tables of `--schema`. They have information that a binlog may lack: names and types of columns, triggers and foreign keys.
 ///

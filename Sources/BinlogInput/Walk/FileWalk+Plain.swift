@@ -1,5 +1,5 @@
+import BinlogReader
 import Common
-import Terminal
 
 /// A transaction of the usual form: a GTID event, BEGIN unless MariaDB wrote it, tables and rows, and an XID.
 package struct PlainTransaction {

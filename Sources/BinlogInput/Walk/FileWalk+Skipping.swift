@@ -1,6 +1,7 @@
+import BinlogReader
+import Common
 import LogFormat
 import LogStore
-import Terminal
 
 /// The marks of a segment's ``SegmentIndex`` that a walk has not passed yet.
 struct RemainingMarks {

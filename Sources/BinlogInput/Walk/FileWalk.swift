@@ -1,6 +1,6 @@
+import BinlogReader
 import Common
 import LogFormat
-import Terminal
 
 /// Reads a file event by event, and keeps track of the current log entry and the current transaction.
 package struct FileWalk: ~Copyable {

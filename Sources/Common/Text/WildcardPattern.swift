@@ -46,7 +46,9 @@ package struct WildcardPattern: Hashable, Sendable {
         let letter = String(scalar)
         var (lower, upper) = knowsCase ? (letter.lowercased(), letter.uppercased()) : (letter, letter)
         if lower.utf8.count != letter.utf8.count || upper.utf8.count != letter.utf8.count { (lower, upper) = (letter, letter) }
-        for (byte, cases) in zip(letter.utf8, zip(lower.utf8, upper.utf8)) { parts.append(.byte(byte, lowercase: cases.0, uppercase: cases.1)) }
+        for (byte, cases) in zip(letter.utf8, zip(lower.utf8, upper.utf8)) {
+            parts.append(.byte(byte, lowercase: cases.0, uppercase: cases.1))
+        }
     }
 
     /// Whether the whole text matches the pattern.

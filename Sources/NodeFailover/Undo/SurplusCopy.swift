@@ -29,7 +29,7 @@ struct SurplusCopy {
             for (path, name) in zip(files, names) {
                 let file = try disk.open(path, .read)
                 var offset: UInt64 = 0
-                var reader = OutlineReader { buffer in
+                let reader = OutlineReader { buffer in
                     let count = try file.read(at: offset, into: buffer)
                     offset += UInt64(count)
                     return count
@@ -55,7 +55,7 @@ struct SurplusCopy {
         do {
             let stream = try dump(start.file, from: start.offset)
             while found == nil, try stream.nextFile() != nil {
-                var reader = OutlineReader(read: stream.read)
+                let reader = OutlineReader(read: stream.read)
                 try reader.forEach { transaction in
                     if transaction.changesData, !ignored.contains(transaction.gtid) { found = transaction.gtid }
                     return found == nil
@@ -78,7 +78,7 @@ struct SurplusCopy {
                 _ = try stream.nextFile()
                 // An XID can be used again. Its last use before the surplus counts.
                 var inFile: [[UInt8]: GTID] = [:]
-                var reader = OutlineReader(read: stream.read)
+                let reader = OutlineReader(read: stream.read)
                 try reader.forEach { transaction in
                     guard name != end.file || transaction.offset < end.offset else { return false }
                     if case .start(let xid) = transaction.xa, outline.endedXIDs.contains(xid) { inFile[xid] = transaction.gtid }

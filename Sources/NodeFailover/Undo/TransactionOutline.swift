@@ -1,3 +1,4 @@
+import BinlogReader
 import Common
 import MySQLClient
 
@@ -13,44 +14,64 @@ struct TransactionOutline: Hashable {
 
 /// Reads the outlines of the transactions in one binlog file. Its memory does not grow with the size of events.
 struct OutlineReader {
-    private static let headBytes = StatementHead.eventBytes
+    /// Keeps the error of the caller's function, which an input cannot pass on.
+    private final class Source: ByteSource {
+        private let next: (UnsafeMutableRawBufferPointer) throws -> Int
+        private(set) var failure: (any Error)?
 
-    private let read: (UnsafeMutableRawBufferPointer) throws -> Int
-    private var head = [UInt8](repeating: 0, count: headBytes)
-    private var checksum = ChecksumAlgorithm.none
+        init(_ next: @escaping (UnsafeMutableRawBufferPointer) throws -> Int) { self.next = next }
+
+        func read(at offset: UInt64, into space: UnsafeMutableRawBufferPointer) throws(ToolError) -> Int {
+            do { return try next(space) } catch {
+                failure = error
+                throw ToolError(.failure, file: "", "cannot be read")
+            }
+        }
+    }
+
+    private let source: Source
 
     /// - Parameter read: fills a buffer with the next bytes of the file, from its magic number on. It returns their count, and 0 at the end.
-    init(read: @escaping (UnsafeMutableRawBufferPointer) throws -> Int) { self.read = read }
+    init(read: @escaping (UnsafeMutableRawBufferPointer) throws -> Int) { source = Source(read) }
 
     /// Passes on each transaction, until `body` returns false.
     ///
     /// - Returns: whether the file was read to its end.
     /// - Throws: ``CodecError`` if the bytes are not a binlog, and the errors of `read`.
     @discardableResult
-    mutating func forEach(_ body: (TransactionOutline) -> Bool) throws -> Bool {
-        guard try fill(0..<BinlogMagic.plain.count) else { return true }
+    func forEach(_ body: (TransactionOutline) -> Bool) throws -> Bool {
+        var input = ByteInput(path: "", source: source, readBytes: StatementHead.eventBytes)
+        let skipped: UInt64
+        do { skipped = try input.skip(UInt64(BinlogMagic.byteCount)) } catch { throw source.failure ?? error }
+        guard skipped == 0 || skipped == BinlogMagic.byteCount else { throw Self.truncated }
+        var reader = EventReader(events: input)
+        do { return try Self.forEach(in: &reader, body) } catch let error as ToolError {
+            if let failure = source.failure { throw failure }
+            throw reader.isCut ? Self.truncated : CodecError(.invalid, at: 0, error.reason)
+        }
+    }
+
+    private static func forEach(in reader: inout EventReader, _ body: (TransactionOutline) -> Bool) throws -> Bool {
         var open: TransactionOutline?
-        while try fill(0..<EventHeader.byteCount) {
-            let header = try EventHeader(decoding: head.span.bytes)
-            let length = max(Int(header.eventLength), EventHeader.byteCount)
-            let count = min(length, Self.headBytes)
-            try fillAll(EventHeader.byteCount..<count)
-            let bytes = head
-            let event = bytes.span.bytes.extracting(0..<count)
+        while let header = try reader.next() {
+            try reader.loadHead(upTo: StatementHead.eventBytes)
+            let checksum = reader.checksum
             switch header.type {
-            case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
+            case .formatDescription:
+                let format = try FormatDescriptionEvent(decoding: reader.head)
+                reader.adopt(format)
             case .previousGTIDs, .rotate, .stop: break
             case .gtid, .gtidTagged, .anonymousGTID:
                 if let open, !body(open) { return false }
                 let offset = UInt64(header.endPosition &- header.eventLength)
-                open = try GTIDEvent(decoding: event, checksum: checksum).gtid.map { TransactionOutline(gtid: $0, offset: offset) }
+                open = try GTIDEvent(decoding: reader.head, checksum: checksum).gtid.map { TransactionOutline(gtid: $0, offset: offset) }
             case .query, .transactionPayload:
-                if let statement = try StatementHead(of: event, checksum: checksum) { Self.take(statement, into: &open) }
+                if let statement = try StatementHead(of: reader.head, checksum: checksum) { Self.take(statement, into: &open) }
                 if header.type == .transactionPayload { open?.changesData = true }
             case .xid: break
             default: open?.changesData = true
             }
-            for start in stride(from: count, to: length, by: Self.headBytes) { try fillAll(0..<min(Self.headBytes, length - start)) }
+            try reader.finish(verifying: false)
         }
         return open.map(body) ?? true
     }
@@ -60,26 +81,6 @@ struct OutlineReader {
         let text = statement.text
         if open?.changesData == false { open?.xa = XAStatement(text.span.bytes) }
         open?.changesData = true
-    }
-
-    /// Reads into a part of ``head``, and returns false if the file has ended before it.
-    private mutating func fill(_ range: Range<Int>) throws -> Bool {
-        var start = range.lowerBound
-        while start < range.upperBound {
-            let count = try head.withUnsafeMutableBytes { [read] in
-                try read(UnsafeMutableRawBufferPointer(rebasing: $0[start..<range.upperBound]))
-            }
-            guard count > 0 else {
-                if start == range.lowerBound { return false }
-                throw Self.truncated
-            }
-            start += count
-        }
-        return true
-    }
-
-    private mutating func fillAll(_ range: Range<Int>) throws {
-        guard try fill(range) else { throw Self.truncated }
     }
 
     private static let truncated = CodecError(.truncated, at: 0, "the file ends inside an event")

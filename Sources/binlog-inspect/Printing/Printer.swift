@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// Prints work units of the input on one thread, into ``Printer/sink``.
 struct Printer: ~Copyable {

@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// The obstacles to undoing changes in tables that were altered after these changes. Each obstacle is reported once, at the first change
 /// that it affects. The changes are added from the last to the first.

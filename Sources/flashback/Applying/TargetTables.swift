@@ -1,6 +1,5 @@
 import Common
 import MySQLWire
-import Terminal
 
 /// Checks whether changes can be undone in the target's tables.
 struct TargetTables {

@@ -1,6 +1,5 @@
 import Common
 import MySQLWire
-import Terminal
 
 /// The tables into which all deleted rows are inserted once before the run, to prove many together. Each proved part is rolled back.
 ///

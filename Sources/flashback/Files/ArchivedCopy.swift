@@ -1,8 +1,8 @@
 import Archive
 import BinlogInput
+import Common
 import LogStore
 import Synchronization
-import Terminal
 
 /// A segment of an archive whose bytes are kept in a temporary file once they were read.
 ///

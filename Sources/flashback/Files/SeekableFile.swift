@@ -2,7 +2,6 @@ import BinlogInput
 import Common
 import Glibc
 import LogStore
-import Terminal
 
 /// A file that can be read from any offset: an input, or a temporary file that disappears with the process.
 struct SeekableFile: ~Copyable {

@@ -1,4 +1,6 @@
 import BinlogInput
+import BinlogReader
+import Common
 import Glibc
 import LogFormat
 import Terminal

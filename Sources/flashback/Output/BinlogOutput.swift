@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// Writes the reversed transactions as a binlog file for `mysqlbinlog` or `mariadb-binlog`.
 ///

@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// Reads all changes and writes nothing, to find obstacles that only the rows show.
 struct Examination: SharedOutput, ~Copyable {

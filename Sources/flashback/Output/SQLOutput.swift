@@ -1,7 +1,6 @@
 import BinlogInput
 import Common
 import Glibc
-import Terminal
 
 /// Writes SQL that undoes transactions, one statement for each row.
 struct SQLOutput: SharedOutput, ~Copyable {

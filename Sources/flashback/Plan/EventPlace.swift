@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// The place of an event, or of the compressed event that holds it.
 struct EventPlace {

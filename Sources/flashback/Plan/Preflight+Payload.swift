@@ -1,6 +1,6 @@
 import BinlogInput
+import BinlogReader
 import Common
-import Terminal
 
 /// Compressed transactions.
 extension Preflight {

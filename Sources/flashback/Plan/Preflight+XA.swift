@@ -1,7 +1,7 @@
 import BinlogInput
+import BinlogReader
 import Common
 import LogFormat
-import Terminal
 
 /// XA transactions. Their changes are in the log before it is known whether they are committed.
 ///

@@ -2,7 +2,6 @@ import BinlogInput
 import Common
 import MySQLClient
 import MySQLWire
-import Terminal
 
 /// Proves that rows on a server are as their old images say.
 ///

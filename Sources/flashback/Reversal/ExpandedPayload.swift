@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// The decompressed events of a transaction: in memory, or in a temporary file if they are too large.
 struct ExpandedPayload: ~Copyable {

@@ -1,5 +1,4 @@
 import Common
-import Terminal
 
 /// Takes the changes to undo, from the last transaction to the first.
 protocol ReversedOutput: ~Copyable {

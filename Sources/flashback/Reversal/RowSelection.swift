@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// Selects the rows of an event that match `--where`.
 struct RowSelection: ~Copyable {

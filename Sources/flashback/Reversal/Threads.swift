@@ -1,5 +1,4 @@
 import Common
-import Terminal
 
 /// Threads that work on the work units of a queue. Each has its own output.
 struct Threads {

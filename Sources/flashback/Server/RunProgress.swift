@@ -1,5 +1,5 @@
+import Common
 import MySQLWire
-import Terminal
 
 /// The progress of `--apply`, in a table on the target. Each transaction that undoes changes also updates this table. So no change is
 /// undone twice, even if the tool or the server stops at any point.

@@ -1,5 +1,5 @@
+import Common
 import MySQLWire
-import Terminal
 
 /// Prepared XA transactions on the server. None of this uses XA RECOVER, which needs a privilege of its own.
 ///

@@ -2,7 +2,6 @@ import BinlogInput
 import Common
 import MySQLClient
 import MySQLWire
-import Terminal
 
 /// The server on which changes are undone, or rows are compared.
 final class Target {

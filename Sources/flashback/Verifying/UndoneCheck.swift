@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import Terminal
 
 /// `--verify --undone`: compares the current rows on a server with what they were before the first change of each.
 ///

@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import Terminal
 
 /// The state of a comparison of current rows with what changes left.
 ///

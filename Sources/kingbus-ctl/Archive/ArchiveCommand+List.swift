@@ -2,8 +2,8 @@ import Archive
 import ArgumentParser
 import BinlogInput
 import ClusterAPI
+import Common
 import ObjectStore
-import Terminal
 
 extension ArchiveCommand {
     struct List: ArchiveReadingCommand {

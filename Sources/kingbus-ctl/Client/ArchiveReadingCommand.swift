@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import NIOPosix
-import Terminal
 
 /// A command that reads an archive itself, and needs no cluster.
 protocol ArchiveReadingCommand: AsyncParsableCommand, Sendable {

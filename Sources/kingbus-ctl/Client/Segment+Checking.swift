@@ -1,7 +1,8 @@
 import BinlogInput
+import BinlogReader
+import Common
 import LogFormat
 import LogStore
-import Terminal
 
 extension Segment {
     /// Reads and verifies all bytes of a segment in an archive.

@@ -1,11 +1,11 @@
 import Archive
 import BinlogInput
 import ClusterAPI
+import Common
 import Glibc
 import LogFormat
 import LogStore
 import ObjectStore
-import Terminal
 
 /// A cluster as the end of its archive shows it.
 struct LostCluster: Sendable {

@@ -1,7 +1,7 @@
 import BinlogInput
+import BinlogReader
 import Common
 import MySQLClient
-import Terminal
 
 /// Finds the transactions in a file of a server's binary log, up to its end or the first event that is damaged. After a crash, MySQL also
 /// ignores what follows such an event.

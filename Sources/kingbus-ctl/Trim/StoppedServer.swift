@@ -1,8 +1,8 @@
 import BinlogInput
+import BinlogReader
 import Common
 import FoundationEssentials
 import Glibc
-import Terminal
 
 /// The data directory of a MySQL server that does not run. As long as this object exists, the server cannot start.
 final class StoppedServer {

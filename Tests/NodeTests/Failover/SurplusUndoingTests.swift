@@ -22,7 +22,7 @@ import Testing
 
     private static func outline(_ bytes: [UInt8]) throws -> SurplusOutline {
         var rest = bytes[...]
-        var reader = OutlineReader { buffer in
+        let reader = OutlineReader { buffer in
             let piece = rest.prefix(min(buffer.count, 1000))
             buffer.copyBytes(from: piece)
             rest = rest.dropFirst(piece.count)

@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import Terminal
 
 /// Reads the events of a binlog file one after the other, whatever their size. Only the beginning of an event needs memory.
 ///
@@ -9,18 +8,23 @@ import Terminal
 ///         print(header.type, reader.head.byteCount)
 ///         try reader.finish(verifying: true)
 ///     }
+///
+/// The members that other modules use for each event are inlinable, and call into this module only to read or to verify.
+@usableFromInline
 package struct EventReader: ~Copyable {
     /// The maximum number of bytes in ``head`` if ``loadWhole()`` was not called.
-    package static var headBytes: Int { TransactionBoundary.headByteCount }
+    @inlinable package static var headBytes: Int { TransactionBoundary.headByteCount }
 
     @usableFromInline var input: ByteInput
     /// The checksum at the end of events, according to the last FORMAT_DESCRIPTION.
     package private(set) var checksum = ChecksumAlgorithm.none
     /// The event that the reader is at, between ``next()`` and ``finish(verifying:)``.
-    package private(set) var header: EventHeader?
+    @usableFromInline package internal(set) var header: EventHeader?
     /// Bytes of the current event that are buffered.
-    private var headCount = 0
-    private let entries: EntryCheck
+    @usableFromInline var headCount = 0
+    /// Whether an error was thrown because the input ends inside an event.
+    package private(set) var isCut = false
+    @usableFromInline let entries: EntryCheck
     /// The log's state after the last entry of a segment that was checked.
     package var logState: LogState? { entries.verifier.state }
 
@@ -58,21 +62,28 @@ package struct EventReader: ~Copyable {
         try entries.take(magic.span.bytes)
     }
 
+    /// Reads events from the present offset of the input on. The caller has checked the magic number, and entries are not checked.
+    package init(events input: consuming ByteInput) {
+        entries = EntryCheck(path: input.path, isSegment: false, isActive: false, verifier: SegmentVerifier())
+        self.input = input
+    }
+
     /// The beginning of the current event, or all of it if it is short.
     package var head: RawSpan {
-        @_lifetime(borrow self) get { _overrideLifetime(input.bytes(headCount), borrowing: self) }
+        @inlinable @_lifetime(borrow self) get { _overrideLifetime(input.bytes(headCount), borrowing: self) }
     }
 
     /// Whether ``head`` is the whole event.
-    package var isWhole: Bool { UInt32(headCount) == header?.eventLength }
+    @inlinable package var isWhole: Bool { UInt32(headCount) == header?.eventLength }
 
     /// Moves to the next event, or returns nil at the end of the input.
+    @inlinable
     package mutating func next() throws(ToolError) -> EventHeader? {
         precondition(header == nil, "the event before has not been finished")
         let count = try input.fill(atLeast: EventHeader.byteCount)
         if count == 0 { return nil }
         let header: EventHeader
-        do { header = try EventHeader(decoding: input.bytes(min(count, EventHeader.byteCount))) } catch { throw damage(error.reason) }
+        do { header = try EventHeader(decoding: input.bytes(min(count, EventHeader.byteCount))) } catch { throw invalidHeader(error) }
         self.header = header
         if input.hasGaps, header.endPosition != 0 { leftOut += header.start(notBefore: offset) - offset }
         headCount = min(Int(header.eventLength), Self.headBytes)
@@ -83,8 +94,13 @@ package struct EventReader: ~Copyable {
     /// Loads the whole event into ``head``.
     ///
     /// - Throws: ``ToolError`` if it is larger than ``ByteInput/maxPieceBytes``.
+    @inlinable
     package mutating func loadWhole() throws(ToolError) {
-        guard let header, !isWhole else { return }
+        if let header, !isWhole { try loadRest(of: header) }
+    }
+
+    @usableFromInline
+    mutating func loadRest(of header: EventHeader) throws(ToolError) {
         guard Int(header.eventLength) <= ByteInput.maxPieceBytes else {
             throw ToolError(
                 .failure, file: path, offset: offset,
@@ -102,16 +118,18 @@ package struct EventReader: ~Copyable {
         try fillHead()
     }
 
-    private mutating func fillHead() throws(ToolError) {
+    @inlinable
+    mutating func fillHead() throws(ToolError) {
         guard try input.fill(atLeast: headCount) >= headCount else { throw endsInside() }
     }
 
     /// The buffered bytes after the last finished event; none if parts of the file may have been left out.
     package var ahead: RawSpan {
-        @_lifetime(borrow self) get { _overrideLifetime(input.bytes(input.hasGaps ? 0 : input.bufferedCount), borrowing: self) }
+        @inlinable @_lifetime(borrow self) get { _overrideLifetime(input.bytes(input.hasGaps ? 0 : input.bufferedCount), borrowing: self) }
     }
 
     /// Skips `count` bytes of whole events that the caller has read from ``ahead``.
+    @inlinable
     package mutating func pass(ahead count: Int) throws(ToolError) {
         precondition(header == nil, "the event before has not been finished")
         // Either the file is not a segment and has no entries to check, or the caller verifies nothing.
@@ -122,12 +140,18 @@ package struct EventReader: ~Copyable {
     /// Moves from the end of an entry to a later mark of the segment. If entries are checked, that continues there.
     ///
     /// - Parameter number: of the mark; the number of marks for the index's end.
-    mutating func skip(toMark number: Int, of index: SegmentIndex) throws(ToolError) {
+    package mutating func skip(toMark number: Int, of index: SegmentIndex) throws(ToolError) {
         precondition(header == nil, "the event before has not been finished")
         let count = index.end(ofMark: number - 1).offset - offset
         guard try input.skip(count) == count else { throw damage("the file ends before the entries that it had") }
         guard entries.isActive, let state = entries.verifier.state else { return }
         entries.verifier = SegmentVerifier(resumingAfter: index.state(atMark: number, after: state))
+    }
+
+    /// Makes the event at an offset the next one: see ``ByteInput/move(to:)``.
+    package mutating func move(to offset: UInt64) throws(ToolError) {
+        precondition(header == nil, "the event before has not been finished")
+        try input.move(to: offset)
     }
 
     /// Adopts the checksum of a FORMAT_DESCRIPTION that the reader is at.
@@ -143,6 +167,7 @@ package struct EventReader: ~Copyable {
     ///
     /// - Parameter verifying: whether to read all of it, and check its checksum. If this is true for all events of a segment, its entries
     ///   are checked too.
+    @inlinable
     package mutating func finish(verifying: Bool) throws(ToolError) {
         guard let header else { preconditionFailure("there is no event to finish") }
         if verifying { try verify(header) } else { try pass(UInt64(header.eventLength)) }
@@ -189,12 +214,14 @@ package struct EventReader: ~Copyable {
         }
     }
 
-    private mutating func pass(_ count: UInt64) throws(ToolError) {
+    @inlinable
+    mutating func pass(_ count: UInt64) throws(ToolError) {
         let start = offset
         guard try input.skip(count) == count else { throw endsInside(start) }
     }
 
-    private mutating func verify(_ header: EventHeader) throws(ToolError) {
+    @usableFromInline
+    mutating func verify(_ header: EventHeader) throws(ToolError) {
         let start = offset
         // The checksum of a FORMAT_DESCRIPTION does not cover the in-use flag in its header. So it cannot be calculated piece by piece, as
         // below.
@@ -233,19 +260,28 @@ package struct EventReader: ~Copyable {
         ToolError(.damaged, file: path, offset: offset ?? self.offset, reason)
     }
 
-    private func endsInside(_ start: UInt64? = nil) -> ToolError {
+    @usableFromInline
+    mutating func invalidHeader(_ error: CodecError) -> ToolError {
+        isCut = error.code == .truncated
+        return damage(error.reason)
+    }
+
+    @usableFromInline
+    mutating func endsInside(_ start: UInt64? = nil) -> ToolError {
+        isCut = true
         let length = header.map { "an event of \($0.eventLength) bytes (\($0.type))" } ?? "an event header"
         return damage("the file ends inside \(length)", at: start)
     }
 }
 
 /// Checks the entries of a file, if it is a segment of a log.
-private final class EntryCheck {
+@usableFromInline
+final class EntryCheck {
     let path: String
     /// Whether the file is known to be a segment. Otherwise its beginning shows whether it is one.
     let isSegment: Bool
     /// Whether there may be something to check.
-    var isActive: Bool
+    @usableFromInline @exclusivity(unchecked) var isActive: Bool
     var verifier: SegmentVerifier
 
     init(path: String, isSegment: Bool, isActive: Bool, verifier: SegmentVerifier) {

@@ -1,12 +1,10 @@
 import Common
 import Glibc
-import LogStore
-import MySQLClient
-import Terminal
 
 /// Reads a file or a pipe from its beginning to its end in large pieces, and skips the parts that are not needed.
 ///
 /// The buffer grows only for a larger piece that must be in memory at once, up to ``maxPieceBytes``.
+@usableFromInline
 package struct ByteInput: ~Copyable {
     /// The number of bytes to read at a time if most of an input is read.
     package static let readBytes = 1 << 20
@@ -16,91 +14,66 @@ package struct ByteInput: ~Copyable {
     /// The path for messages.
     package let path: String
     /// File offset of the next unread byte.
-    package private(set) var offset: UInt64 = 0
+    @usableFromInline package internal(set) var offset: UInt64 = 0
     /// Counts all bytes that were read or skipped.
-    package var meter: ProgressMeter?
+    package var meter: (any ByteCounter)?
     /// The size of the file when it was last checked; nil for a pipe.
     package private(set) var size: UInt64?
+    /// Whether parts of the file may be missing in the input. Then only the event headers show the positions of events in the file.
+    @usableFromInline let hasGaps: Bool
 
     private let descriptor: Int32
     private let isOwned: Bool
-    /// The server that sends the bytes; nil if they come from a file.
-    private let server: ServerBinlog?
-    /// The source of the bytes if they are not in a local file, but can be read from any offset.
-    private let remote: (any File)?
+    /// The source of the bytes if they are not in a local file.
+    private let source: (any ByteSource)?
     /// The source of the bytes if the file is decompressed while it is read.
     private let compressed: CompressedFile?
     /// Waits at the end of a file that may grow.
-    private let growth: FileGrowth?
+    private let growth: (any GrowingFile)?
     private let readBytes: Int
-    private var buffer: UnsafeMutableRawBufferPointer
+    @usableFromInline var buffer: UnsafeMutableRawBufferPointer
     /// The buffered bytes not yet consumed are `buffer[start..<end]`.
-    private var start = 0
-    private var end = 0
-
-    /// - Parameters:
-    ///   - path: a file, or `-` for stdin.
-    ///   - name: the path in messages; nil for `path`.
-    ///   - readBytes: bytes to read at a time.
-    ///   - growth: waits at the end of the file for more; nil to end there.
-    ///   - expands: whether to decompress a file of gzip or zstd while it is read. Like a pipe, it then has no size.
-    package init(
-        path: String, name: String? = nil, readBytes: Int = Self.readBytes, growth: FileGrowth? = nil, expands: Bool = false
-    ) throws(ToolError) {
-        let isOwned = path != "-"
-        let descriptor = isOwned ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO
-        guard descriptor >= 0 else { throw Self.systemError("cannot be opened", name ?? path) }
-        // A redirected stdin may be in the middle of its file. It is then read from there, like a pipe.
-        let size = isOwned ? Self.fileSize(descriptor) : nil
-        if size != nil { _ = posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL) }
-        var compressed: CompressedFile?
-        if expands, size != nil { compressed = CompressedFile(descriptor, path: path) }
-        self.init(
-            name ?? path, descriptor: descriptor, isOwned: isOwned, size: compressed == nil ? size : nil, compressed, growth,
-            readBytes: readBytes)
-    }
+    @usableFromInline var start = 0
+    @usableFromInline var end = 0
 
     /// This does not throw: if an initializer throws after some properties are set, optimized code of Swift 6.3 releases memory that does
     /// not exist.
-    private init(
-        _ path: String, descriptor: Int32, isOwned: Bool, size: UInt64?, _ compressed: CompressedFile?, _ growth: FileGrowth?,
-        readBytes: Int
-    ) {
+    ///
+    /// - Parameters:
+    ///   - descriptor: an open file or pipe; nil for stdin. Several inputs can read the same ordinary file.
+    ///   - isOwned: whether to close it in the end.
+    ///   - readBytes: bytes to read at a time.
+    ///   - growth: waits at the end of the file for more; nil to end there.
+    ///   - expands: whether to decompress a file of gzip or zstd while it is read. Like a pipe, it then has no size.
+    package init(path: String, descriptor: Int32?, isOwned: Bool, readBytes: Int, growth: (any GrowingFile)? = nil, expands: Bool) {
+        // A redirected stdin may be in the middle of its file. It is then read from there, like a pipe.
+        let size = descriptor.flatMap(Self.fileSize)
+        let descriptor = descriptor ?? STDIN_FILENO
+        if size != nil { _ = posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL) }
+        let compressed = expands && size != nil ? CompressedFile(descriptor, path: path) : nil
         self.path = path
         self.descriptor = descriptor
         self.isOwned = isOwned
-        self.size = size
+        self.size = compressed == nil ? size : nil
         self.compressed = compressed
         self.growth = growth
         self.readBytes = readBytes
-        server = nil
-        remote = nil
+        source = nil
+        hasGaps = false
         buffer = .allocate(byteCount: readBytes, alignment: 16)
     }
 
-    /// Reads the current file of a server's binlog.
-    package init(path: String, of server: ServerBinlog) {
+    /// - Parameters:
+    ///   - size: in bytes, if the source can be read from any offset.
+    ///   - hasGaps: whether the source leaves out events, as a server may.
+    package init(path: String, source: any ByteSource, size: UInt64? = nil, hasGaps: Bool = false, readBytes: Int = Self.readBytes) {
         self.path = path
-        self.server = server
-        remote = nil
-        compressed = nil
-        growth = nil
-        readBytes = Self.readBytes
-        isOwned = false
-        descriptor = -1
-        size = nil
-        buffer = .allocate(byteCount: readBytes, alignment: 16)
-    }
-
-    /// Reads a segment of an archive, which has `size` bytes.
-    package init(path: String, of file: any File, size: UInt64) {
-        self.path = path
+        self.source = source
         self.size = size
-        remote = file
-        server = nil
+        self.hasGaps = hasGaps
+        self.readBytes = readBytes
         compressed = nil
         growth = nil
-        readBytes = Self.readBytes
         isOwned = false
         descriptor = -1
         buffer = .allocate(byteCount: readBytes, alignment: 16)
@@ -111,22 +84,25 @@ package struct ByteInput: ~Copyable {
         if isOwned { close(descriptor) }
     }
 
-    /// Whether parts of the file may be missing in the input. Then only the event headers show the positions of events in the file.
-    package var hasGaps: Bool { server != nil }
-
     /// Whether a read of `wanted` bytes would have to wait until the writer of the input sends more.
     package func isIdle(wanting wanted: Int) -> Bool {
         if end - start >= wanted { return false }
-        if let server { return server.isIdle }
+        if let source { return source.isIdle }
         if size != nil { return growth != nil && Self.fileSize(descriptor) ?? 0 <= offset + UInt64(end - start) }
         var state = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         return poll(&state, 1, 0) == 0
     }
 
     /// Buffers at least `wanted` bytes, or fewer at the end of the input. Returns how many bytes ``bytes(_:)`` can return.
+    @inlinable
     package mutating func fill(atLeast wanted: Int) throws(ToolError) -> Int {
-        precondition(wanted <= Self.maxPieceBytes)
         if end - start >= wanted { return end - start }
+        return try readMore(upTo: wanted)
+    }
+
+    @usableFromInline
+    mutating func readMore(upTo wanted: Int) throws(ToolError) -> Int {
+        precondition(wanted <= Self.maxPieceBytes)
         makeRoom(for: wanted)
         while end < wanted {
             let free = UnsafeMutableRawBufferPointer(rebasing: buffer[end...])
@@ -145,22 +121,28 @@ package struct ByteInput: ~Copyable {
     }
 
     /// How many bytes ``bytes(_:)`` can return.
-    package var bufferedCount: Int { end - start }
+    @inlinable package var bufferedCount: Int { end - start }
 
     /// The first `count` buffered bytes.
-    @_lifetime(borrow self)
+    @inlinable @_lifetime(borrow self)
     package func bytes(_ count: Int) -> RawSpan {
         precondition(count >= 0 && count <= end - start)
         return _overrideLifetime(UnsafeRawBufferPointer(rebasing: buffer[start..<start + count]).bytes, borrowing: self)
     }
 
     /// Skips `count` bytes. If the input is a file, they are not read. Returns how many of them the input had.
+    @inlinable
     package mutating func skip(_ count: UInt64) throws(ToolError) -> UInt64 {
         let buffered = min(count, UInt64(end - start))
         start += Int(buffered)
         offset += buffered
-        var rest = count - buffered
-        if rest == 0 { return buffered }
+        if count == buffered { return buffered }
+        return buffered + (try skipUnbuffered(count - buffered))
+    }
+
+    @usableFromInline
+    mutating func skipUnbuffered(_ count: UInt64) throws(ToolError) -> UInt64 {
+        var rest = count
         if var size {
             while size < offset + rest {
                 // A server may have written more.
@@ -172,9 +154,8 @@ package struct ByteInput: ~Copyable {
             rest = min(rest, size > offset ? size - offset : 0)
             offset += rest
             meter?.add(Int(rest))
-            return buffered + rest
+            return rest
         }
-        var skipped = buffered
         while rest > 0 {
             let filled = try fill(atLeast: 1)
             if filled == 0 { break }
@@ -182,9 +163,17 @@ package struct ByteInput: ~Copyable {
             start += Int(step)
             offset += step
             rest -= step
-            skipped += step
         }
-        return skipped
+        return count - rest
+    }
+
+    /// Continues at an offset that an earlier reading of the file has reached. Only an input with a ``size`` can go back.
+    ///
+    /// - Throws: ``ToolError`` if the input does not have the offset.
+    package mutating func move(to target: UInt64) throws(ToolError) {
+        if target < offset, size != nil { (offset, start, end) = (target, 0, 0) }
+        if target > offset { _ = try skip(target - offset) }
+        guard offset == target else { throw ToolError(.failure, file: path, "the file has changed while it was read") }
     }
 
     /// Appends the next `count` bytes to `bytes`, and returns how many of them the input had.
@@ -237,21 +226,11 @@ package struct ByteInput: ~Copyable {
 
     /// Reads the bytes after the buffered ones.
     private func read(into free: UnsafeMutableRawBufferPointer) throws(ToolError) -> Int {
-        if let server {
-            do throws(ClientError) {
-                let count = try server.read(into: free)
-                meter?.add(count)
-                return count
-            } catch { throw ToolError(error) }
-        }
         if let compressed { return try compressed.read(into: free, meter: meter) }
-        if let remote {
-            let space = UnsafeMutableRawBufferPointer(rebasing: free.prefix(readBytes))
-            do throws(LogError) {
-                let count = try remote.read(at: offset + UInt64(end - start), into: space)
-                meter?.add(count)
-                return count
-            } catch { throw ToolError(error) }
+        if let source {
+            let count = try source.read(at: offset + UInt64(end - start), into: free)
+            meter?.add(count)
+            return count
         }
         while true {
             let count =
@@ -270,13 +249,12 @@ package struct ByteInput: ~Copyable {
         }
     }
 
-    private static func systemError(_ what: String, _ path: String) -> ToolError {
+    /// The error for the present `errno`.
+    ///
+    /// - Parameter what: such as "cannot be read".
+    package static func systemError(_ what: String, _ path: String) -> ToolError {
         let number = errno
-        let reason = String(cString: strerror(number))
-        return switch number {
-        case ENOENT: ToolError(.failure, file: path, "no such file or directory", hint: MissingFile.hint(path))
-        case EACCES, EPERM: ToolError(.failure, file: path, "\(what): \(reason)", hint: "run as a user who may read it")
-        default: ToolError(.failure, file: path, "\(what): \(reason)")
-        }
+        let hint = number == EACCES || number == EPERM ? "run as a user who may read it" : nil
+        return ToolError(.failure, file: path, "\(what): \(String(cString: strerror(number)))", hint: hint)
     }
 }

@@ -1,6 +1,5 @@
 import Common
 import Glibc
-import Terminal
 
 /// Reads a file that gzip or zstd compressed, and returns the original bytes.
 package final class CompressedFile {
@@ -37,8 +36,11 @@ package final class CompressedFile {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
-        return format(of: descriptor).flatMap(Decompressor.init) != nil
+        return isReadable(descriptor)
     }
+
+    /// Whether an open file is compressed by gzip or zstd.
+    package static func isReadable(_ descriptor: Int32) -> Bool { format(of: descriptor).flatMap(Decompressor.init) != nil }
 
     private static func format(of descriptor: Int32) -> CompressionFormat? {
         var magic = [UInt8](repeating: 0, count: CompressionFormat.magicByteCount)
@@ -49,7 +51,7 @@ package final class CompressedFile {
     /// Writes the next original bytes into `space`, and returns how many; 0 at the end of the file.
     ///
     /// - Parameter meter: counts the compressed bytes.
-    func read(into space: UnsafeMutableRawBufferPointer, meter: ProgressMeter?) throws(ToolError) -> Int {
+    func read(into space: UnsafeMutableRawBufferPointer, meter: (any ByteCounter)?) throws(ToolError) -> Int {
         while true {
             if start == end { try fill(meter) }
             let step: (used: Int, made: Int)
@@ -66,7 +68,7 @@ package final class CompressedFile {
         }
     }
 
-    private func fill(_ meter: ProgressMeter?) throws(ToolError) {
+    private func fill(_ meter: (any ByteCounter)?) throws(ToolError) {
         while true {
             let count = pread(descriptor, buffer.baseAddress, buffer.count, off_t(position))
             if count < 0, errno == EINTR { continue }

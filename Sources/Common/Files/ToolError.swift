@@ -1,4 +1,5 @@
 /// The error that ended a tool's work: the file, the position in it, the reason, and a hint for the user.
+@usableFromInline
 package struct ToolError: Error, Hashable {
     package enum Code: Hashable, Sendable {
         /// The input cannot be read, or not by this version.
@@ -39,7 +40,7 @@ package struct ToolError: Error, Hashable {
 }
 
 extension ToolError: CustomStringConvertible {
-    package var description: String {
+    @usableFromInline package var description: String {
         var text = file
         if let offset { text += " at byte \(offset)" }
         text += ": \(reason)"
