@@ -26,7 +26,7 @@ import Testing
 
     @Test("numbers are padded, and the largest is complete")
     func numbers() {
-        #expect(text { $0.append(decimal: 42, width: 5) } == "   42")
+        #expect(text { $0.append(spacePadded: 42, width: 5) } == "   42")
         #expect(text { $0.append(zeroPadded: 7, width: 2) } == "07")
         #expect(text { $0.append(decimal: UInt64.max) } == "18446744073709551615")
         #expect(text { $0.append(signed: Int64.min) } == "-9223372036854775808")

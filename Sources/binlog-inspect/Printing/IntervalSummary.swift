@@ -76,11 +76,11 @@ struct IntervalSummary {
         text.append("\ninterval              transactions       inserts       updates       deletes           bytes\n")
         for (start, counts) in intervals.sorted(by: { $0.key < $1.key }) {
             text.append(time: start)
-            text.append(decimal: counts.transactions, width: 14)
-            text.append(decimal: counts.inserts, width: 14)
-            text.append(decimal: counts.updates, width: 14)
-            text.append(decimal: counts.deletes, width: 14)
-            text.append(decimal: counts.byteCount, width: 16)
+            text.append(spacePadded: counts.transactions, width: 14)
+            text.append(spacePadded: counts.inserts, width: 14)
+            text.append(spacePadded: counts.updates, width: 14)
+            text.append(spacePadded: counts.deletes, width: 14)
+            text.append(spacePadded: counts.byteCount, width: 16)
             text.append("\n")
         }
     }

@@ -96,7 +96,7 @@ struct TransactionSummary {
         guard !named.isEmpty else { return }
         text.append(text: "\n\(title)\n")
         for transaction in named {
-            text.append(decimal: transaction.amount, width: 14)
+            text.append(spacePadded: transaction.amount, width: 14)
             text.append(text: " \(unit)  \(Self.time(transaction.time))  \(transaction.gtid)\n")
         }
     }
@@ -117,7 +117,7 @@ struct TransactionSummary {
         for step in steps {
             text.append("  ")
             text.append(time: step.time)
-            text.append(decimal: step.count, width: 12)
+            text.append(spacePadded: step.count, width: 12)
             text.append(text: "  " + Self.bar(step.count, of: most, width: barWidth) + "\n")
         }
     }
@@ -132,11 +132,11 @@ struct TransactionSummary {
         guard let most = tables.first?.rows else { return }
         text.append("\n          rows       inserts       updates       deletes           bytes  table\n")
         for table in tables {
-            text.append(decimal: table.rows, width: 14)
-            text.append(decimal: table.inserts, width: 14)
-            text.append(decimal: table.updates, width: 14)
-            text.append(decimal: table.deletes, width: 14)
-            text.append(decimal: table.byteCount, width: 16)
+            text.append(spacePadded: table.rows, width: 14)
+            text.append(spacePadded: table.inserts, width: 14)
+            text.append(spacePadded: table.updates, width: 14)
+            text.append(spacePadded: table.deletes, width: 14)
+            text.append(spacePadded: table.byteCount, width: 16)
             text.append(text: "  \(table.name)")
             if barWidth > 0, most > 0 {
                 text.append(text: "  " + Self.bar(table.rows, of: most, width: barWidth))

@@ -12,7 +12,7 @@ extension ByteSink {
     }
 
     /// A decimal number, with spaces before it if it has fewer than `width` digits.
-    mutating func append(decimal number: some BinaryInteger, width: Int) { append(decimal: UInt64(number), column: width) }
+    mutating func append(spacePadded number: some BinaryInteger, width: Int) { append(decimal: UInt64(number), column: width) }
 
     mutating func append(decimal number: some BinaryInteger) { append(decimal: UInt64(number)) }
 
