@@ -101,20 +101,21 @@ let package = Package(
         module("Raft", []),
         // The log on a disk: segment files, recovery, repair, and the thread that writes.
         module("LogStore", ["Common", "LogFormat"]),
-        // TCP connections, name lookups, and the reasons why they fail.
-        module("Network", ["Common", nioCore, nioPosix, nioSSL]),
+        // TCP connections and name lookups. Other packages would take a module with the name Network for that of Apple.
+        module("Networking", ["Common", nioCore, nioPosix, nioSSL]),
         // What a program needs from its process: stderr, progress, password prompts and output files.
         module("Terminal", ["Common"]),
         // The rules of all command lines: errors in one line, and no password in the list of processes.
         module("ToolArguments", ["Common", "Terminal", argumentParser]),
         // A client of MySQL servers, what a server reports about itself, and what Kingbus needs from it.
-        module("MySQLClient", ["Common", "LogFormat", "MySQLWire", "Network", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
+        module("MySQLClient", ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
         // Named objects in S3 or in a folder.
-        module("ObjectStore", ["CLibcrypto", "Common", "Network", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+        module("ObjectStore", ["CLibcrypto", "Common", "Networking", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
         // The archive's objects: names, compression, encryption and the catalog.
         module("Archive", ["CLibcrypto", "CZstd", "Common", "LogFormat", "LogStore", "ObjectStore"]),
         // The bodies of the nodes' HTTP API, and a client.
-        module("ClusterAPI", ["Common", "LogFormat", "MySQLWire", "Network", "Terminal", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+        module(
+            "ClusterAPI", ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
         // Files, data directories, archives and servers as inputs of the tools, with their filters and options.
         module(
             "BinlogInput",
@@ -133,14 +134,14 @@ let package = Package(
         module(
             "NodePeers",
             [
-                "Common", "LogFormat", "LogStore", "MySQLWire", "Network", "NodeBase", "NodeConsensus", "Raft", logging, nioCore, nioPosix,
-                nioSSL,
+                "Common", "LogFormat", "LogStore", "MySQLWire", "Networking", "NodeBase", "NodeConsensus", "Raft", logging, nioCore,
+                nioPosix, nioSSL,
             ]),
         // Chooses a server, reads its binlog, and acknowledges commits.
         module(
             "NodeUpstream",
             [
-                "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeBase", "NodeConsensus",
+                "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeBase", "NodeConsensus",
                 logging, nioCore, nioPosix, nioTLS,
             ]),
         // Writes the log to the archive, and opens the archive for the other parts.
@@ -149,7 +150,7 @@ let package = Package(
         module(
             "NodeServing",
             [
-                "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeArchive", "NodeBase",
+                "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeArchive", "NodeBase",
                 "NodeConsensus", "ObjectStore", logging, nioCore, nioPosix, nioSSL, nioTLS, lifecycle,
             ]),
         // Monitors the registered servers, replaces the primary, and undoes transactions of a former one.
@@ -163,7 +164,7 @@ let package = Package(
         module(
             "NodeAdmin",
             [
-                "CLibcrypto", "ClusterAPI", "Common", "LogStore", "Network", "NodeBase", hummingbird, hummingbirdCore, hummingbirdTLS,
+                "CLibcrypto", "ClusterAPI", "Common", "LogStore", "Networking", "NodeBase", hummingbird, hummingbirdCore, hummingbirdTLS,
                 logging, nioCore, nioHTTP1, nioSSL, lifecycle,
             ],
             resources: pageFiles.map { .embedInCode("Page/\($0)") }),
@@ -194,7 +195,7 @@ let package = Package(
         program(
             "kingbus-node",
             [
-                "Archive", "CLibcrypto", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network",
+                "Archive", "CLibcrypto", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking",
                 "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources",
                 "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", argumentParser, logging,
                 nioCore, nioPosix, nioSSL, lifecycle, unixSignals, yams,
@@ -204,7 +205,7 @@ let package = Package(
             "kingbus-ctl",
             [
                 "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
-                "Network", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
+                "Networking", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
             ]),
         // Prints, searches and verifies binlogs.
         program(
@@ -246,7 +247,7 @@ let package = Package(
         tests(
             "NodeTests",
             [
-                "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Network", "NodeAdmin",
+                "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeAdmin",
                 "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeServing",
                 "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird,
                 hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle, yams,

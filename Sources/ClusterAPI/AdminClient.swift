@@ -4,7 +4,7 @@ import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import Network
+import Networking
 import Synchronization
 import Terminal
 

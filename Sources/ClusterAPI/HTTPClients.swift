@@ -2,7 +2,7 @@ import AsyncHTTPClient
 import Common
 import NIOCore
 import NIOPosix
-import Network
+import Networking
 import Synchronization
 
 /// The HTTP clients for the nodes' addresses.

@@ -1,7 +1,7 @@
 import Common
 import MySQLWire
 import NIOCore
-import Network
+import Networking
 
 /// A connection of a command-line tool to a MySQL or MariaDB server, or to a Kingbus node. One plain thread uses it, and waits for answers.
 ///

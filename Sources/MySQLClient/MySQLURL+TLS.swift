@@ -1,7 +1,7 @@
 import MySQLWire
 import NIOCore
 import NIOSSL
-import Network
+import Networking
 
 /// The meaning of a URL's `ssl-…` options, for every connection of Kingbus and its tools to a server.
 extension MySQLURL {

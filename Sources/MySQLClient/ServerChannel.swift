@@ -3,7 +3,7 @@ import Glibc
 import MySQLWire
 import NIOCore
 import NIOPosix
-import Network
+import Networking
 
 /// A TCP connection to a server. A plain thread reads it, and waits if it must. One thread serves the sockets of all connections.
 struct ServerChannel: Sendable {

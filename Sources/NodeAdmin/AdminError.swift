@@ -1,7 +1,7 @@
 import ClusterAPI
 import Hummingbird
 import Logging
-import Network
+import Networking
 import NodeBase
 
 /// Why a request failed, as its sender reads it: `{"error":{"code","message","hint"}}`.

@@ -6,7 +6,7 @@ import HummingbirdTLS
 import Logging
 import NIOCore
 import NIOSSL
-import Network
+import Networking
 import NodeBase
 import ServiceLifecycle
 

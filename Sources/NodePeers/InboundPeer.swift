@@ -3,7 +3,7 @@ import LogStore
 import Logging
 import NIOCore
 import NIOSSL
-import Network
+import Networking
 import Raft
 
 /// A connection that another node has opened. This node only reads from it, and answers.

@@ -3,7 +3,7 @@ import LogFormat
 import LogStore
 import Logging
 import NIOCore
-import Network
+import Networking
 import Raft
 
 /// Keeps a connection to one member open, and connects again whenever it ends.

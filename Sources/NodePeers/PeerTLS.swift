@@ -1,5 +1,5 @@
 import NIOSSL
-import Network
+import Networking
 import NodeBase
 
 /// Mutual TLS between nodes.

@@ -5,7 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
-import Network
+import Networking
 import NodeConsensus
 import Raft
 

@@ -3,7 +3,7 @@ import LogFormat
 import LogStore
 import Logging
 import NIOCore
-import Network
+import Networking
 
 /// Short connections to nodes that may not be members: to ask for their identity, and to give an empty node its first entry.
 extension Peers {

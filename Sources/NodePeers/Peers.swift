@@ -4,7 +4,7 @@ import LogStore
 import Logging
 import NIOCore
 import NIOPosix
-import Network
+import Networking
 import NodeBase
 import NodeConsensus
 import Raft

@@ -4,7 +4,7 @@ import LogStore
 import NIOCore
 import NIOPosix
 import NIOSSL
-import Network
+import Networking
 
 /// Gets the rest of a closed segment's file from one member, on its own connection and event loop.
 package struct SegmentFetch: Sendable {

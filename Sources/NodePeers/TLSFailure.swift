@@ -1,5 +1,5 @@
 import NIOSSL
-import Network
+import Networking
 
 /// Explains why a TLS connection between nodes failed.
 enum TLSFailure {

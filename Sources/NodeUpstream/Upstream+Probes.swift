@@ -4,7 +4,7 @@ import Logging
 import MySQLWire
 import NIOCore
 import NIOPosix
-import Network
+import Networking
 import NodeBase
 import NodeConsensus
 

@@ -4,7 +4,7 @@ import MySQLClient
 import MySQLWire
 import NIOCore
 import NIOTLS
-import Network
+import Networking
 import NodeBase
 import NodeConsensus
 

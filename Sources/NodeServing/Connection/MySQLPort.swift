@@ -2,7 +2,7 @@ import Common
 import Glibc
 import NIOCore
 import NIOPosix
-import Network
+import Networking
 import NodeBase
 import ServiceLifecycle
 import Synchronization

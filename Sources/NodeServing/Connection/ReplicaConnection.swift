@@ -5,7 +5,7 @@ import MySQLWire
 import NIOCore
 import NIOSSL
 import NIOTLS
-import Network
+import Networking
 import NodeBase
 
 /// One connection to the MySQL port: login, commands, and dumps (``ReplicaDump``).

@@ -5,7 +5,7 @@ import LogFormat
 import LogStore
 import NIOCore
 import NIOPosix
-import Network
+import Networking
 
 /// A node that is to continue without the other members, as its data directory shows it.
 struct RemainingNode {

@@ -1,5 +1,5 @@
 import NIOSSL
-import Network
+import Networking
 import NodeBase
 
 extension NodeConfiguration.TLSFiles {

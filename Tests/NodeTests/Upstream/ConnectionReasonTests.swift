@@ -1,7 +1,7 @@
 import Foundation
 import NIOCore
 import NIOSSL
-import Network
+import Networking
 import Testing
 
 @testable import NodeBase

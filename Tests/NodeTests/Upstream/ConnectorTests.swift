@@ -4,7 +4,7 @@ import NIOPosix
 import TestSupport
 import Testing
 
-@testable import Network
+@testable import Networking
 
 /// Connections to names whose lookups are slow, fail or change.
 @Suite struct ConnectorTests {

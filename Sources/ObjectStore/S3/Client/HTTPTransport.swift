@@ -5,7 +5,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
-import Network
+import Networking
 import Synchronization
 
 /// Sends HTTP requests for threads that wait for the answer, and keeps the connections open.
