@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import FoundationEssentials
 import Glibc
+import LogFormat
 import Logging
 import MySQLClient
 import MySQLWire
@@ -105,7 +106,7 @@ extension NodeConfiguration {
             }
         }
         segmentSize = try options.segmentSize.map { try Quantities.bytes($0, option: "segment-size") }
-        guard segmentSize ?? .max >= Self.minSegmentSize else { throw NodeError("--segment-size must be at least 1MiB", exitCode: 64) }
+        guard segmentSize ?? .max >= ClusterSettings.minSegmentSize else { throw NodeError("--segment-size must be at least 1MiB", exitCode: 64) }
         retainBytes = try options.retainBytes.map { try Quantities.bytes($0, option: "retain-bytes") }
         retainAge = try options.retainAge.map { try Quantities.seconds($0, option: "retain-age") }
         minimumFree = try MinimumFree(parsing: options.minFree ?? "5%")

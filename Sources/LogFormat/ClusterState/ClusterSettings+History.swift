@@ -174,14 +174,6 @@ extension RegisteredServer {
     package var summary: String { "\(url) priority \(priority)" + (zone.isEmpty ? "" : " zone \(zone)") }
 }
 
-extension FailoverPolicy {
-    /// With the names of the options.
-    package var summary: String {
-        "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
-            + (enablesEvents ? "enable-events" : "no-enable-events")
-    }
-}
-
 extension Maintenance {
     /// "db1" or "the cluster".
     package var subject: String { server.isEmpty ? "the cluster" : server }

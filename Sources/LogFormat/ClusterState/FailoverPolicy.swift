@@ -17,6 +17,12 @@ package struct FailoverPolicy: Hashable, Sendable {
     package static let detectRange: ClosedRange<UInt64> = 3...3600
     package static let stuckRange: ClosedRange<UInt64> = 5...3600
     package static let maxPerHourRange: ClosedRange<UInt64> = 1...60
+
+    /// With the names of the options.
+    package var summary: String {
+        "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
+            + (enablesEvents ? "enable-events" : "no-enable-events")
+    }
 }
 
 /// A time in which Kingbus leaves one server alone, or all of them.

@@ -46,16 +46,7 @@ struct ControlsAPI: ControlsBackend {
 extension FailoverSettings {
     /// - Throws: 400 if a value is out of its range, 409 if no server is registered.
     mutating func apply(_ change: FailoverSettingsChange) throws(AdminError) {
-        var new = policy
-        if let seconds = change.detectAfter?.seconds {
-            new.detectSeconds = try Self.check(seconds, "detect_after", in: FailoverPolicy.detectRange, unit: " seconds")
-        }
-        if let limit = change.stuckAfter { new.stuckSeconds = limit.amount?.seconds }
-        if let seconds = new.stuckSeconds { try Self.check(seconds, "stuck_after", in: FailoverPolicy.stuckRange, unit: " seconds") }
-        if let count = change.maxPerHour?.value {
-            new.maxPerHour = try Self.check(count, "max_per_hour", in: FailoverPolicy.maxPerHourRange, unit: "")
-        }
-        new.enablesEvents = change.enableEvents ?? new.enablesEvents
+        let new = try change.applied(to: policy, check: Self.check)
         guard primary != nil else { throw .noServers }
         policy = new
     }
@@ -81,7 +72,6 @@ extension FailoverSettings {
                 author: LineLogHandler.onOneLine(author, upTo: HistoryEvent.maxWordBytes), epoch: epoch))
     }
 
-    @discardableResult
     private static func check(_ value: UInt64, _ key: String, in range: ClosedRange<UInt64>, unit: String) throws(AdminError) -> UInt64 {
         guard range.contains(value) else { throw .badRequest("\"\(key)\" must be from \(range.lowerBound) to \(range.upperBound)\(unit)") }
         return value

@@ -79,11 +79,3 @@ extension FailoverSettings {
         }
     }
 }
-
-extension FailoverSettingsAnswer {
-    package init(_ policy: FailoverPolicy) {
-        self.init(
-            detectAfter: policy.detectSeconds, stuckAfter: policy.stuckSeconds, maxPerHour: policy.maxPerHour,
-            enableEvents: policy.enablesEvents)
-    }
-}

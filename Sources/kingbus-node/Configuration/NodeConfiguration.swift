@@ -87,7 +87,6 @@ struct NodeConfiguration: Sendable {
     /// Whether this node writes the cluster's first entry if its data directory is empty, and no cluster exists.
     var seeds: Bool { initialCluster.map { $0.entries[0].name == name } ?? (join == nil) }
 
-    static let minSegmentSize = ClusterSettings.minSegmentSize
     static let defaultSegmentSize: UInt64 = 1 << 30
 
     /// Refuses a MySQL port that other machines can reach if the options name no user. Call this only if the cluster has no users yet.

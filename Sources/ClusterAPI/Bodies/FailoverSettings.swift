@@ -1,0 +1,64 @@
+import LogFormat
+
+/// `GET /v1/failover/settings`, and the answer to their change.
+package struct FailoverSettingsAnswer: APIObject {
+    @Field("A primary is replaced after it has not answered for this many seconds: 3 to 3600.")
+    package var detectAfter: UInt64
+    @Field("A primary that answers is replaced after it could not commit for this many seconds: 5 to 3600. Null for never.")
+    package var stuckAfter: UInt64?
+    @Field("After this many automatic changes within an hour, a person has to decide: 1 to 60.")
+    package var maxPerHour: UInt64
+    @Field("Whether a new primary runs the scheduled events that were enabled at the old one.")
+    package var enableEvents: Bool
+
+    package init() {}
+
+    package init(detectAfter: UInt64, stuckAfter: UInt64?, maxPerHour: UInt64, enableEvents: Bool) {
+        self.detectAfter = detectAfter
+        self.stuckAfter = stuckAfter
+        self.maxPerHour = maxPerHour
+        self.enableEvents = enableEvents
+    }
+
+    package init(_ policy: FailoverPolicy) {
+        self.init(
+            detectAfter: policy.detectSeconds, stuckAfter: policy.stuckSeconds, maxPerHour: policy.maxPerHour,
+            enableEvents: policy.enablesEvents)
+    }
+}
+
+/// The body of `PUT /v1/failover/settings`. A setting that is left out stays as it is.
+package struct FailoverSettingsChange: RequestParameters {
+    @Field("A primary is replaced after it has not answered for this many seconds: 3 to 3600.")
+    package var detectAfter: AgeAmount?
+    @Field("A primary that answers is replaced after it could not commit for this many seconds: 5 to 3600. Null for never.")
+    package var stuckAfter: Limit<AgeAmount>?
+    @Field("After this many automatic changes within an hour, a person has to decide: 1 to 60.")
+    package var maxPerHour: WholeNumber?
+    @Field("Whether a new primary runs the scheduled events that were enabled at the old one.")
+    package var enableEvents: Bool?
+
+    package init() {}
+
+    package init(detectAfter: AgeAmount? = nil, stuckAfter: Limit<AgeAmount>? = nil, maxPerHour: UInt64? = nil, enableEvents: Bool? = nil) {
+        self.detectAfter = detectAfter
+        self.stuckAfter = stuckAfter
+        self.maxPerHour = maxPerHour.map(WholeNumber.init)
+        self.enableEvents = enableEvents
+    }
+
+    /// The policy after this change.
+    ///
+    /// - Parameter check: throws if the value of a key is not in its range. `unit` follows the range in a message.
+    package func applied<Failure>(
+        to policy: FailoverPolicy, check: (_ value: UInt64, _ key: String, ClosedRange<UInt64>, _ unit: String) throws(Failure) -> UInt64
+    ) throws(Failure) -> FailoverPolicy {
+        var new = policy
+        if let seconds = detectAfter?.seconds { new.detectSeconds = try check(seconds, "detect_after", FailoverPolicy.detectRange, " seconds") }
+        if let limit = stuckAfter { new.stuckSeconds = limit.amount?.seconds }
+        if let seconds = new.stuckSeconds { new.stuckSeconds = try check(seconds, "stuck_after", FailoverPolicy.stuckRange, " seconds") }
+        if let count = maxPerHour?.value { new.maxPerHour = try check(count, "max_per_hour", FailoverPolicy.maxPerHourRange, "") }
+        new.enablesEvents = enableEvents ?? new.enablesEvents
+        return new
+    }
+}
