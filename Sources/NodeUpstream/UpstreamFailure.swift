@@ -105,7 +105,8 @@ extension UpstreamFailure {
                 ? "Unblock this node there: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
                 : "Let the account in there."
             self = .refused(
-                .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)", hint: "\(remedy) \(again)"
+                .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
+                hint: "\(remedy) \(again)"
             )
         }
     }

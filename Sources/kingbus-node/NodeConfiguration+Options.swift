@@ -18,7 +18,9 @@ extension NodeConfiguration {
         onLogFormat: (LogLineFormat) -> Void = { _ in }
     ) throws {
         hidePasswordsInArguments(CommandLine.unsafeArgv, count: Int(CommandLine.argc))
-        if let format = command.logFormat ?? environment["KINGBUS_LOG_FORMAT"].flatMap(LogLineFormat.init(rawValue:)) { onLogFormat(format) }
+        if let format = command.logFormat ?? environment["KINGBUS_LOG_FORMAT"].flatMap(LogLineFormat.init(rawValue:)) {
+            onLogFormat(format)
+        }
         let sources = try OptionSources(
             environment: environment, path: command.config ?? environment["KINGBUS_CONFIG"], known: KingbusNode.settableOptions)
         let format = command.logFormat?.rawValue ?? sources.value("log-format") ?? "text"
@@ -106,7 +108,9 @@ extension NodeConfiguration {
             }
         }
         segmentSize = try options.segmentSize.map { try Quantities.bytes($0, option: "segment-size") }
-        guard segmentSize ?? .max >= ClusterSettings.minSegmentSize else { throw NodeError("--segment-size must be at least 1MiB", exitCode: 64) }
+        guard segmentSize ?? .max >= ClusterSettings.minSegmentSize else {
+            throw NodeError("--segment-size must be at least 1MiB", exitCode: 64)
+        }
         retainBytes = try options.retainBytes.map { try Quantities.bytes($0, option: "retain-bytes") }
         retainAge = try options.retainAge.map { try Quantities.seconds($0, option: "retain-age") }
         minimumFree = try MinimumFree(parsing: options.minFree ?? "5%")

@@ -8,7 +8,8 @@ import Testing
 
 /// Inputs that servers never write, or very rarely.
 @Suite struct HostileInputTests {
-    @Test("a transaction that is printed in several work units has one comment line, however long its table's names are", arguments: [1, 4])
+    @Test(
+        "a transaction that is printed in several work units has one comment line, however long its table's names are", arguments: [1, 4])
     func longTransaction(threadCount: Int) throws {
         // The TABLE_MAP has more than 64 KiB.
         let columns = (0..<1200).map { "column_\($0)_" + String(repeating: "x", count: 50) }

@@ -1,5 +1,6 @@
 import Common
 import Foundation
+import MySQLWire
 import Testing
 
 @testable import MySQLClient

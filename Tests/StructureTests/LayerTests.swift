@@ -42,7 +42,9 @@ import Testing
     }
 
     @Test func `the manifest states the purpose of each module, after those that it imports`() throws {
-        let listed = try Checkout.text(of: "Package.swift").matches(of: /\/\/ [^\n]+\.\n +(?:module|program)\(\s*"([\w-]+)"/).map { "\($0.1)" }
+        let listed = try Checkout.text(of: "Package.swift").matches(of: /\/\/ [^\n]+\.\n +(?:module|program)\(\s*"([\w-]+)"/).map {
+            "\($0.1)"
+        }
         let modules = try Checkout.modules.get()
         for (name, files) in modules {
             let place = try #require(listed.firstIndex(of: name), "\(name) has no line of purpose")

@@ -54,7 +54,9 @@ package struct FailoverSettingsChange: RequestParameters {
         to policy: FailoverPolicy, check: (_ value: UInt64, _ key: String, ClosedRange<UInt64>, _ unit: String) throws(Failure) -> UInt64
     ) throws(Failure) -> FailoverPolicy {
         var new = policy
-        if let seconds = detectAfter?.seconds { new.detectSeconds = try check(seconds, "detect_after", FailoverPolicy.detectRange, " seconds") }
+        if let seconds = detectAfter?.seconds {
+            new.detectSeconds = try check(seconds, "detect_after", FailoverPolicy.detectRange, " seconds")
+        }
         if let limit = stuckAfter { new.stuckSeconds = limit.amount?.seconds }
         if let seconds = new.stuckSeconds { new.stuckSeconds = try check(seconds, "stuck_after", FailoverPolicy.stuckRange, " seconds") }
         if let count = maxPerHour?.value { new.maxPerHour = try check(count, "max_per_hour", FailoverPolicy.maxPerHourRange, "") }

@@ -14,7 +14,8 @@ package struct LogWrite: Sendable {
     /// Entries that follow each other and the log's last one. A segment entry begins a new file.
     package var entries: [LogEntry]
 
-    package init(hardState: StoredHardState? = nil, truncateAfter: UInt64? = nil, installsSnapshot: Bool = false, entries: [LogEntry] = []) {
+    package init(hardState: StoredHardState? = nil, truncateAfter: UInt64? = nil, installsSnapshot: Bool = false, entries: [LogEntry] = [])
+    {
         self.hardState = hardState
         self.truncateAfter = truncateAfter
         self.installsSnapshot = installsSnapshot

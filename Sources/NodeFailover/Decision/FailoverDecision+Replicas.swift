@@ -111,7 +111,8 @@ extension FailoverDecision {
             if facts.isOpen { return .perform(.fence, on: server.name) }
             if !surplus.isEmpty {
                 let isAccepted = !server.reason.isEmpty
-                return undo(ifProved: isAccepted ? nil : prove(surplus, at: server, unprovedReason: "Kingbus has not seen their commits wait"))
+                return undo(
+                    ifProved: isAccepted ? nil : prove(surplus, at: server, unprovedReason: "Kingbus has not seen their commits wait"))
             }
         case .undoing:
             if let done = view.evidence[server.name]?.undone {

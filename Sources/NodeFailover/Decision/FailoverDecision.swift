@@ -170,7 +170,8 @@ package struct FailoverDecision {
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
         case .closed:
-            return choose(besides: view.failed) ?? reconcileReplicas() ?? waitForAdopted ?? .wait(for: "a server that can become the primary")
+            return choose(besides: view.failed) ?? reconcileReplicas() ?? waitForAdopted
+                ?? .wait(for: "a server that can become the primary")
         case .chosen: return prepare(primary)
         }
     }

@@ -114,7 +114,9 @@ extension SurplusExamination {
             throw ServerTaskError(
                 reason: "its binary log cannot be read: \(error). \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
         }
-        if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) { throw ServerTaskError(reason: reason, needsPerson: true) }
+        if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) {
+            throw ServerTaskError(reason: reason, needsPerson: true)
+        }
     }
 }
 

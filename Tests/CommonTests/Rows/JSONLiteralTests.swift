@@ -12,7 +12,9 @@ import Testing
     @Test("SQL has a binary string of JSON in the form that keeps its type on MySQL 5.7")
     func binaryInJSON() throws {
         for (type, literal) in [(15, "(_binary x'ff')"), (253, "(CAST(x'ff' AS BINARY))"), (16, "(x'ff')")] as [(UInt8, String)] {
-            #expect(try RowScript.write(RowScript.Column(type: .json, metadata: [4], value: [4, 0, 0, 0, 15, type, 1, 0xff]))[1].contains(literal))
+            #expect(
+                try RowScript.write(RowScript.Column(type: .json, metadata: [4], value: [4, 0, 0, 0, 15, type, 1, 0xff]))[1].contains(
+                    literal))
         }
     }
 }

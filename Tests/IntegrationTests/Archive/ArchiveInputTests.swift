@@ -1,6 +1,7 @@
 import Archive
 import Common
 import Foundation
+import LogFormat
 import LogStore
 import TestSupport
 import Testing
