@@ -17,10 +17,9 @@ installed_programs() {
 }
 
 # The counter of swift build counts a whole module like one file of C, and nearly reaches its end after a third of the time. So progress is
-# measured in object files. These are the number of them that the other packages have, and the processor time for each on the machine of
-# docs/measured.md.
-package_objects=1500
-milliseconds_per_object=250
+# measured in object files. These are the number of them that the other packages have, and an estimate of the processor time for each.
+package_objects=1550
+milliseconds_per_object=300
 
 all_objects() { echo $((package_objects + $(find Sources -name '*.swift' | wc -l))); }
 
