@@ -286,11 +286,10 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-// scripts/test has the product optimised, as users build it: tests compute for less long, and meet what only an optimiser does. Modules that
-// only answer requests are left out, because optimising takes four times as long. Packages that depend on this one never see the flag.
+// scripts/test has the product optimised, as users build it: tests compute for less long, and meet what only an optimiser does. Packages that
+// depend on this one never see the flag.
 if Context.environment["KINGBUS_OPTIMISED"] == "1" {
-    let unoptimised: Set = ["ClusterAPI", "NodeAdmin", "NodeStatus", "NodeOperations", "kingbus-node", "kingbus-ctl"]
-    for target in package.targets where (target.type == .regular || target.type == .executable) && !unoptimised.contains(target.name) {
+    for target in package.targets where target.type == .regular || target.type == .executable {
         if target.name == "CChecksums" {
             target.cSettings = (target.cSettings ?? []) + [.unsafeFlags(["-O2"])]
         } else {
