@@ -12,6 +12,8 @@ import Synchronization
 ///     }
 ///
 /// A field that is added to an answer must be optional, because older nodes do not send it. It needs no parameter in an initialiser.
+///
+/// The traps in this file are for wrong declarations. JSON cannot reach them: the decoder throws if a required field is missing.
 package protocol APIObject: Codable, Hashable, Sendable {
     /// An object whose fields have no values yet. Reading a field that is not optional, and was not set, is a bug and traps.
     init()

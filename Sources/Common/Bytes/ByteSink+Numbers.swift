@@ -189,7 +189,7 @@ private func base64Digit(_ value: UInt32) -> UInt8 {
     }
 }
 
-/// 10^0 to 10^19; they live as long as the program.
+/// 10^0 to 10^19. They live as long as the program and are never changed, so all threads can read them.
 package nonisolated(unsafe) let powersOfTen: UnsafeMutablePointer<UInt64> = {
     let powers = UnsafeMutablePointer<UInt64>.allocate(capacity: 20)
     var power: UInt64 = 1
