@@ -17,13 +17,14 @@ installed_programs() {
 }
 
 # The counter of swift build counts a whole module like one file of C, and nearly reaches its end after a third of the time. So progress is
-# measured in object files. These are the number of them that the other packages have, and an estimate of the processor time for each.
+# measured in object files. These are the number of them that the other packages have, and the processor time for each on the machine of docs/measured.md.
 package_objects=1550
 milliseconds_per_object=300
 
 all_objects() { echo $((package_objects + $(find Sources -name '*.swift' | wc -l))); }
 
-built_objects() { find "$1" -path '*/debug/*' -name '*.o' 2>/dev/null | wc -l; }
+# The folder may not exist yet, and the build removes folders while find reads them.
+built_objects() { { find "$1" -path '*/debug/*' -name '*.o' 2>/dev/null || true; } | wc -l; }
 
 minutes() { echo "$((($1 + 59) / 60))"; }
 
@@ -73,6 +74,8 @@ start_build() {
     swift build "${flags[@]}" >>"$scratch.log" 2>&1 </dev/null 8>&- &
     set +m
     builder=$!
+    # The nodes would warn of an unknown variable.
+    unset KINGBUS_OPTIMISED
     trap 'kill -- "-$builder" 2>/dev/null || true' EXIT
 }
 

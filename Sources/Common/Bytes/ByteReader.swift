@@ -7,42 +7,44 @@
 /// Integers are those of MySQL's protocol ("Integer Types" in the MySQL source documentation, Protocol Basics).
 public struct ByteReader: ~Escapable {
     @usableFromInline let span: RawSpan
-    /// Bytes read so far.
-    public private(set) var offset = 0
+    @usableFromInline var position = 0
 
+    @inlinable
     @_lifetime(copy span)
     public init(_ span: RawSpan) {
         self.span = span
     }
 
-    public var remaining: Int { span.byteCount &- offset }
-    public var isAtEnd: Bool { offset == span.byteCount }
+    /// Bytes read so far.
+    @inlinable public var offset: Int { position }
+    @inlinable public var remaining: Int { span.byteCount &- offset }
+    @inlinable public var isAtEnd: Bool { offset == span.byteCount }
 
-    @inline(never)
-    private func truncated(_ count: Int) -> CodecError {
+    @usableFromInline @inline(never)
+    func truncated(_ count: Int) -> CodecError {
         CodecError(.truncated, at: offset, "needs \(count) bytes, \(remaining) are left")
     }
 
     /// Moves past `count` bytes.
     @discardableResult
-    @inline(__always)
-    private mutating func advance(_ count: Int) throws(CodecError) -> Int {
+    @inlinable @inline(__always)
+    mutating func advance(_ count: Int) throws(CodecError) -> Int {
         guard count >= 0, count <= remaining else { throw truncated(count) }
         let start = offset
-        offset &+= count
+        position &+= count
         return start
     }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func skip(_ count: Int) throws(CodecError) { try advance(count) }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func uint8() throws(CodecError) -> UInt8 {
         let at = try advance(1)
         return span.unsafeLoad(fromUncheckedByteOffset: at, as: UInt8.self)
     }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func uint16() throws(CodecError) -> UInt16 {
         let at = try advance(2)
         return UInt16(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: at, as: UInt16.self))
@@ -51,7 +53,7 @@ public struct ByteReader: ~Escapable {
     @inline(__always)
     public mutating func uint24() throws(CodecError) -> UInt32 { UInt32(try integer(byteCount: 3)) }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func uint32() throws(CodecError) -> UInt32 {
         let at = try advance(4)
         return UInt32(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: at, as: UInt32.self))
@@ -59,7 +61,7 @@ public struct ByteReader: ~Escapable {
 
     public mutating func uint48() throws(CodecError) -> UInt64 { try integer(byteCount: 6) }
 
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func uint64() throws(CodecError) -> UInt64 {
         let at = try advance(8)
         return UInt64(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: at, as: UInt64.self))
@@ -88,7 +90,7 @@ public struct ByteReader: ~Escapable {
 
     /// The next `count` bytes, not copied.
     @_lifetime(copy self)
-    @inline(__always)
+    @inlinable @inline(__always)
     public mutating func bytes(_ count: Int) throws(CodecError) -> RawSpan {
         let at = try advance(count)
         return span.extracting(unchecked: Range(uncheckedBounds: (at, offset)))
@@ -98,7 +100,7 @@ public struct ByteReader: ~Escapable {
     @_lifetime(copy self)
     public mutating func rest() -> RawSpan {
         let at = offset
-        offset = span.byteCount
+        position = span.byteCount
         return span.extracting(at..<span.byteCount)
     }
 
@@ -117,7 +119,7 @@ public struct ByteReader: ~Escapable {
         while end < span.byteCount {
             if span.unsafeLoad(fromUncheckedByteOffset: end, as: UInt8.self) == 0 {
                 let start = offset
-                offset = end + 1
+                position = end + 1
                 return span.extracting(start..<end)
             }
             end += 1

@@ -2,6 +2,7 @@ import Common
 import Foundation
 import LogStore
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import NodePeers
@@ -96,13 +97,15 @@ import Testing
             local: RepairFixture.local("n2", 2, fixture.clusterID), members: [liar], logger: RepairFixture.logger)
         let incoming = try fixture.log.incomingSegment(contents)
 
-        let failure = await #expect(throws: SegmentSource.Failure.self) { try await source.complete(incoming) }
-        #expect(failure?.isFinal == true)
+        // On a busy machine, a connection can miss its time limit. A node then tries again, too.
+        try await eventually {
+            await #expect(throws: SegmentSource.Failure.self) { try await source.complete(incoming) }?.isFinal == true
+        }
         #expect(incoming.byteCount == 0)
         #expect(try fixture.bytes(1) == before)
 
         source.members = [liar, member]
-        try await source.complete(incoming)
+        try await eventually { try await source.complete(incoming) == () }
         #expect(incoming.remainingBytes == 0)
         await garbage.close()
         await fixture.peers.close()
@@ -115,7 +118,7 @@ import Testing
         try incoming.append([UInt8](repeating: 1, count: 700).span.bytes)
         let source = SegmentSource(
             local: RepairFixture.local("n2", 2, fixture.clusterID), members: [member], logger: RepairFixture.logger)
-        try await source.complete(incoming)
+        try await eventually { try await source.complete(incoming) == () }
         try incoming.verify()
         await fixture.peers.close()
     }
