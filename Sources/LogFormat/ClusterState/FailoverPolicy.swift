@@ -10,6 +10,8 @@ package struct FailoverPolicy: Hashable, Sendable {
     package var maxPerHour = UInt64(FailoverSettings.maxAutomaticChanges)
     /// Whether the scheduled events that were enabled at a primary are enabled at the next one.
     package var enablesEvents = false
+    /// Whether an automatic failover may choose a server outside the zone of the primary.
+    package var crossesZones: Bool = true
 
     package init() {}
 
@@ -21,7 +23,7 @@ package struct FailoverPolicy: Hashable, Sendable {
     /// With the names of the options.
     package var summary: String {
         "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
-            + (enablesEvents ? "enable-events" : "no-enable-events")
+            + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones")
     }
 }
 
@@ -109,7 +111,7 @@ extension FailoverSettings {
 // MARK: - Bytes
 
 extension FailoverPolicy {
-    private enum Tag { static let detect: UInt16 = 1, stuck: UInt16 = 2, maxPerHour: UInt16 = 3, events: UInt16 = 4 }
+    private enum Tag { static let detect: UInt16 = 1, stuck: UInt16 = 2, maxPerHour: UInt16 = 3, events: UInt16 = 4, zones: UInt16 = 5 }
 
     func encoded() -> [UInt8] {
         var writer = TaggedFieldWriter()
@@ -117,6 +119,8 @@ extension FailoverPolicy {
         writer.field(Tag.stuck, stuckSeconds)
         writer.field(Tag.maxPerHour, maxPerHour)
         writer.field(Tag.events, enablesEvents)
+        // Builds of level 5 refuse this field.
+        if !crossesZones { writer.field(Tag.zones, UInt64(0)) }
         return writer.bytes
     }
 
@@ -129,6 +133,7 @@ extension FailoverPolicy {
             case Tag.stuck: stuckSeconds = try fields.integer(value)
             case Tag.maxPerHour: maxPerHour = try fields.integer(value)
             case Tag.events: enablesEvents = try fields.integer(value) != 0
+            case Tag.zones: crossesZones = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }
         }

@@ -27,9 +27,11 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// failover, maintenance, scheduled events, the history and the archive (fields 20 to 24). ``RegisteredServer``: its zone (field 9).
     /// ``PrimaryStep``: the causes 4 and 5.
     case five = 5
+    /// ``FailoverPolicy``: whether an automatic failover may cross a zone (field 5). All leaders hold the lock of tasks at servers.
+    case six = 6
 
     /// The highest level that this build reads and writes.
-    public static let supported = FeatureLevel.five
+    public static let supported = FeatureLevel.six
 
     /// The first release that supports it.
     public var release: String {
@@ -39,6 +41,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
         case .three: "0.3.0"
         case .four: "0.4.0"
         case .five: "0.5.0"
+        case .six: "0.6.0"
         }
     }
 
@@ -111,6 +114,7 @@ extension ClusterSettings {
         Addition("this cause of a failover", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
         Addition("the history", .five) { $0.history != History() },
         Addition("an archive", .five) { $0.archive != nil },
+        Addition("a failover that stays in its zone", .six) { !$0.failover.policy.crossesZones },
     ]
 
     /// Something is set that some members cannot read.
