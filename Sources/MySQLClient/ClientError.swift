@@ -3,7 +3,7 @@ import MySQLWire
 /// Why a request to a server failed: the server, the reason, and a hint for the user. It never holds a password.
 package struct ClientError: Error, Hashable, Sendable {
     package enum Code: Hashable, Sendable {
-        /// The connection could not be established.
+        /// The connection could not be established, or ``MySQLConnection/Options/linkTimeoutMilliseconds`` is over.
         case unreachable
         /// The server refused the login, with this number.
         case refused(ErrorCode)

@@ -28,6 +28,9 @@ package final class MySQLConnection {
         package var onGreeting: @Sendable () -> Void = {}
         /// If it is set, the greeting has this time limit, and the rest of the login has that of an answer.
         package var greetingTimeoutMilliseconds: UInt64?
+        /// If it is set, the connection fails as ``ClientError/Code/unreachable`` once the server's machine has acknowledged no packet for this
+        /// long. A server that is only busy or stopped is not affected, because its kernel answers.
+        package var linkTimeoutMilliseconds: UInt64?
         /// Ends the login, and all later waiting, from another thread.
         package var stopper: Stopper?
 

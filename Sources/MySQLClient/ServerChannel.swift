@@ -13,6 +13,7 @@ struct ServerChannel: Sendable {
     let endpoint: String
     private let channel: any Channel
     private let inbox: Inbox
+    private let hasLinkTimeout: Bool
 
     /// Connects, within the time limits of `options`.
     init(to url: MySQLURL, options: MySQLConnection.Options) throws(ClientError) {
@@ -20,11 +21,14 @@ struct ServerChannel: Sendable {
         endpoint = host.description
         let inbox = Inbox()
         self.inbox = inbox
+        hasLinkTimeout = options.linkTimeoutMilliseconds != nil
+        let keepaliveSeconds = hasLinkTimeout ? 1 : 30
         let connector = Connector(timeout: .milliseconds(Int64(options.connectTimeoutMilliseconds)), lookupTimeout: options.lookupTimeout) {
             $0.channelOption(.socketOption(.so_keepalive), value: 1)
                 // A machine that was reset tells nobody. By default, the kernel would first ask it after two hours.
-                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 30)
-                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 30)
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: keepaliveSeconds)
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: keepaliveSeconds)
+                .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: Int(options.linkTimeoutMilliseconds ?? 0))
                 .channelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .channelOption(.recvAllocator, value: Self.allocator)
         }
@@ -97,7 +101,8 @@ struct ServerChannel: Sendable {
         case .end(.closed): throw ClientError(.closed, at: endpoint, "the server closed the connection")
         case .end(.interrupted): throw ClientError(.interrupted, at: endpoint, "interrupted")
         case .end(.failed(let error)):
-            throw ClientError(.closed, at: endpoint, "the connection failed: \(ConnectionReason.describe(error))")
+            let isLost = hasLinkTimeout && [ETIMEDOUT, EHOSTUNREACH, ENETUNREACH].contains((error as? IOError)?.errnoCode)
+            throw ClientError(isLost ? .unreachable : .closed, at: endpoint, "the connection failed: \(ConnectionReason.describe(error))")
         }
     }
 }

@@ -50,6 +50,20 @@ extension Failover {
         }
     }
 
+    /// A transaction that a held server has applied after one that only it has. The earlier one cannot be undone then.
+    ///
+    /// - Returns: nil if there is none, or if that is not found within seconds.
+    package func transactionAfterSurplus(of server: RegisteredServer) async -> GTID? {
+        let log = view().log
+        return try? await visit(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
+            let executed = try ServerSession(at: target).gtidSet("gtid_executed")
+            let own = executed.committed(at: "\(SurplusUndoing.ownSource)")
+            let surplus = executed.subtracting(log).subtracting(server.surplus).subtracting(own)
+            guard !surplus.isEmpty else { return nil }
+            return try SurplusCopy(of: surplus, at: target).laterChange(besides: executed.subtracting(log).union(server.surplus))
+        }
+    }
+
     /// Commits empty transactions with these GTIDs at the primary. If there are many, it commits some of them.
     ///
     /// - Returns: those that the primary has now.
@@ -57,6 +71,7 @@ extension Failover {
     package func cover(_ gtids: GTIDSet, at primary: RegisteredServer) async throws(NodeError) -> GTIDSet {
         try await visit(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
+            try target.confirm()
             try session.giveAway(gtids, within: .seconds(1))
             // The session cannot run another statement with the GTID of its last transaction.
             try session.run("SET SESSION gtid_next = AUTOMATIC")
@@ -78,6 +93,8 @@ extension Failover {
         guard var target = target(server) else { throw NodeError("its password cannot be decrypted") }
         let stopper = Stopper()
         target.tools.stopper = stopper
+        target.isCurrent = confirmation(
+            term: consensus.currentRole.term, epoch: consensus.committed.snapshot.state.settings.failover.primary?.epoch)
         let timer = Task {
             try await Task.sleep(for: time)
             stopper.stop()

@@ -22,6 +22,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         /// The step that this node has written as the leader of a term.
         var ownStep: (step: PrimaryStep, term: UInt64)?
         var status = FailoverStatus()
+        /// See ``Failover/missedCandidates``.
+        var lacksCandidate = false
         /// What ends each task that runs.
         var tasks: [ObjectIdentifier: Stopper] = [:]
         var endedTasks: [EndedTask] = []
@@ -43,6 +45,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private let committed: CommittedLog
     private let upstream: Upstream
     private let sealer: Sealer
+    private let times: LogTimes
     /// Asks the servers for their state, and keeps the last answers.
     package let watch: ServerMonitor
     private let tools: ServerTools
@@ -59,10 +62,14 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private var hooks: HookSchedule
     /// The term to which ``memory`` belongs; nil if this node does not lead.
     private var memoryTerm: UInt64?
+    private var wasPrimarySilent = false
     private var thread: WorkerThread?
 
     /// - Parameter hook: the path of the program that the leader runs around a change of the primary.
-    package init(consensus: Consensus, upstream: Upstream, sealer: Sealer, address: HostPort?, hook: String?, logger: Logger) {
+    package init(
+        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, hook: String?, logger: Logger
+    ) {
+        self.times = times
         hookRunner = hook.map { HookRunner(path: $0, logger: logger) }
         hooks = HookSchedule(hasHook: hook != nil)
         self.consensus = consensus
@@ -71,7 +78,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         self.sealer = sealer
         self.address = address
         self.logger = logger
-        watch = ServerMonitor(logger: logger) { [committed = consensus.committed] in committed.snapshot.state.requiredOfServers }
+        watch = ServerMonitor(logger: logger) { [committed = consensus.committed] in times.moment(of: committed.snapshot.state) }
         tools = ServerTools(
             folder: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
     }
@@ -110,6 +117,23 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// The name of the primary if it gives this node no sign of life; otherwise nil.
     package var silentPrimary: String? { openPrimary.flatMap { watch.silent.contains($0) ? $0 : nil } }
+
+    /// The servers that this leader does not reach and that may be able to become the primary, while it needs one and has none.
+    package var missedCandidates: [String] {
+        guard monitor.locked({ shared.lacksCandidate }) else { return [] }
+        let silent = watch.silent
+        return committed.snapshot.state.settings.failover.servers.filter { $0.priority > 0 && silent.contains($0.name) }.map(\.name)
+    }
+
+    /// What this node can tell a load balancer about a server now.
+    package func healthCheck(of name: String) -> HealthCheck {
+        // Take the answers first, so that they do not look older than they are.
+        let answers = watch.answers
+        let state = committed.snapshot.state
+        var check = HealthCheck(settings: state.settings.failover, log: state.executed, answer: answers[name], now: UnixTime.now.seconds)
+        (check.logAgeSeconds, check.allFacts) = (times.ageSeconds(), answers.mapValues(\.facts))
+        return check
+    }
 
     /// - Parameters:
     ///   - cluster: returns what the members report.
@@ -180,7 +204,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                 hooks = HookSchedule(hasHook: hookRunner != nil)
                 hookRunner?.keep(only: [])
                 stopTasks()
-                monitor.locked { shared.status = FailoverStatus() }
+                monitor.locked { (shared.status, shared.lacksCandidate) = (FailoverStatus(), false) }
             }
             guard role.isLeader else { continue }
             // One decision often allows the next at once.
@@ -200,7 +224,10 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             return false
         }
         watch.hurry(view.settings.primary?.step != .open || view.facts.isEmpty)
-        let action = FailoverDecision(view).next
+        wakeUpstream(view)
+        let decision = FailoverDecision(view)
+        let (action, lacksCandidate) = (decision.next, decision.lacksCandidate)
+        monitor.locked { shared.lacksCandidate = lacksCandidate }
         note {
             $0.keep(only: view.settings.servers.map(\.name))
             $0.decided(action, at: .now())
@@ -216,9 +243,16 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .perform(let task, let name):
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
+            target.isCurrent = confirmation(term: term, epoch: epoch)
             begin(task, at: target, term: term)
             return true
         }
+    }
+
+    /// Lets ``Upstream`` try again when the primary is back. It may be in a pause, or in an attempt whose packets were lost.
+    private func wakeUpstream(_ view: FailoverDecision.View) {
+        let isSilent = silentPrimary != nil
+        if exchange(&wasPrimarySilent, with: isSilent), !isSilent, !view.isPulling { upstream.tryAgain() }
     }
 
     /// Changes the status of this node. If its report differs after that, the other members get it at once.
@@ -233,16 +267,21 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// The current view, without ``FailoverMemory``, which belongs to the thread. Any thread may call this function.
     package func view() -> FailoverDecision.View {
-        // Read the answers before the log. Otherwise a transaction that arrives in between would look like a surplus.
-        let answers = watch.answers
+        view(of: watch.answers)
+    }
+
+    /// - Parameter answers: read before the log. Otherwise a transaction that arrives in between would look like a surplus.
+    private func view(of answers: [String: ServerMonitor.Answer]) -> FailoverDecision.View {
         let state = committed.snapshot.state
         let settings = state.settings.failover
         var view = FailoverDecision.View(settings: settings, log: state.executed, required: state.requiredOfServers)
         view.facts = answers.mapValues(\.facts)
         view.progress = answers.mapValues(\.progress)
         view.serverIDs = watch.lastAnswers.mapValues(\.facts.serverID)
+        view.refusing = Set(watch.loginFailures.keys)
         if let primary = settings.primary.flatMap({ settings[$0.server] }) {
             let cluster = cluster?()
+            view.sources = cluster?.sources ?? ReplicaSources()
             view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
             view.primaryQuietSeconds = cluster?.quietSeconds(of: primary.name) ?? 0
             view.lossRisk = cluster?.lossRisk(about: primary.name, log: state.executed)
@@ -257,7 +296,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     private func viewWithMemory(in term: UInt64) -> FailoverDecision.View {
         let answers = watch.answers
-        var view = view()
+        var view = view(of: answers)
         memory.complete(&view, with: answers, at: .now())
         view.isOwnStep = monitor.locked { shared.ownStep.map { $0.step == view.settings.primary && $0.term == term } ?? false }
         hooks.complete(&view, committed.snapshot.state.settings, at: .now())
@@ -267,6 +306,11 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// Whether a majority still follows this node. Without this check, a former leader that was suspended for a while could change a server.
     private func isLeader(in term: UInt64) -> Bool {
         wait { [consensus] answer in consensus.loop.execute { consensus.confirmLeadership(term: term, completion: answer) } } ?? false
+    }
+
+    /// The value of ``ServerTarget/isCurrent`` for a task that was decided in a term and an epoch.
+    func confirmation(term: UInt64, epoch: UInt64?) -> @Sendable () -> Bool {
+        { [self] in isLeader(in: term) && committed.snapshot.state.settings.failover.primary?.epoch == epoch }
     }
 
     // MARK: - The hook
@@ -420,13 +464,16 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private func take(_ ended: EndedTask) {
         let (name, failure) = (ended.task.owner(at: ended.server), ended.outcome.failure)
         memory.ended(for: name, with: ended.outcome, at: ended.endedAt)
+        watch.ask(name)
+        // The failure of the task before is still the news.
+        guard failure?.isOutdated != true, failure != nil || ended.task != .endEarlierTask else { return }
         // A server that is held has the reason in the log.
         note { $0.ended(at: name, failure: failure?.needsPerson == true ? nil : failure?.reason, at: .now()) }
-        watch.ask(name)
         if let failure { return logger.warning("\(name): \(failure.reason)", metadata: ["task": "\(ended.task.name)"]) }
         if ended.task.isRestoring {
             logger.notice("\(name): settings that Kingbus needs are set", metadata: ["goal": "\(ended.task.goal)"])
         }
+        if case .receive(let address) = ended.task { logger.notice("\(name) replicates from the node at \(address) now") }
         // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
         if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }
         // These tasks switch semi-synchronous replication on. The status shows that only after ``Upstream`` has seen it.
@@ -440,31 +487,6 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let waiter = Waiter<Answer>()
         ask { waiter.answer($0) }
         return waiter.wait(until: .inMilliseconds(10_000))
-    }
-}
-
-extension LogState {
-    /// The transactions that every server must get. This leaves out those that the cluster never got, and those whose loss a person has accepted.
-    var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
-}
-
-/// Hands a value from one thread to another one that waits for it.
-private final class Waiter<Answer: Sendable>: @unchecked Sendable {  // `monitor` protects `value`.
-    private let monitor = Monitor()
-    private var value: Answer?
-
-    func answer(_ answer: Answer) {
-        monitor.locked {
-            value = answer
-            monitor.changed()
-        }
-    }
-
-    func wait(until deadline: MonotonicTime) -> Answer? {
-        monitor.locked {
-            while value == nil, monitor.wait(until: deadline) {}
-            return value
-        }
     }
 }
 

@@ -29,7 +29,7 @@ extension AdminRoutes {
                 sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer,
                 logger: logger),
             errant: ErrantAPI(committed: committed, failover: failover, observer: observer, proposer: proposer, logger: logger),
-            balancers: BalancersAPI(committed: committed, failover: failover, observer: observer),
+            balancers: BalancersAPI(failover: failover, observer: observer),
             failover: FailoverAPI(committed: committed, failover: failover, observer: observer, proposer: proposer),
             retention: RetentionAPI(committed: committed, proposer: proposer, purger: purger),
             consumers: ConsumersAPI(committed: committed, observer: observer, proposer: proposer),

@@ -19,6 +19,7 @@ package struct ClusterObserver: Sendable {
     package typealias Addresses = (peer: String, mysql: String, admin: String)
 
     private let priority: Int
+    private let zone: String?
     private let addresses: Addresses
     private let log: Log
     private let sealer: Sealer
@@ -40,16 +41,21 @@ package struct ClusterObserver: Sendable {
     /// It is created later, because its retention depends on the members' reports.
     package let archiver = Reloadable<Archiver?>(nil)
     /// The last reports of the other members.
-    package let reports = ClusterReports()
+    package let reports: ClusterReports
 
-    /// - Parameter priority: `--leader-priority`.
+    /// - Parameters:
+    ///   - priority: `--leader-priority`.
+    ///   - zone: `--zone`.
     package init(
-        identity: MemberIdentity, priority: Int, addresses: Addresses, log: Log, sealer: Sealer, consensus: Consensus, peers: Peers,
+        identity: MemberIdentity, priority: Int, zone: String?, addresses: Addresses, reports: ClusterReports, log: Log, sealer: Sealer,
+        consensus: Consensus, peers: Peers,
         upstream: Upstream, failover: Failover, mysql: MySQLService, diskGuard: DiskGuard, limits: ReachedLimits,
         repairStatus: @escaping @Sendable () -> RepairStatus, isRemoved: @escaping @Sendable () -> Bool
     ) {
         self.identity = identity
         self.priority = priority
+        self.zone = zone
+        self.reports = reports
         self.addresses = addresses
         self.log = log
         self.sealer = sealer
@@ -73,7 +79,8 @@ package struct ClusterObserver: Sendable {
         return ClusterView(
             own: report(), membership: state.membership, featureLevel: state.settings.featureLevel,
             leader: role.isLeader ? identity.name : role.leaderName,
-            heard: reports.all, refusals: peers.refusals, now: .now())
+            heard: reports.all, refusals: peers.refusals, now: .now(),
+            unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.maxSilence }.map(\.id)))
     }
 
     /// The registered servers as this node sees them.
@@ -127,6 +134,10 @@ package struct ClusterObserver: Sendable {
         report.failover = failover.report
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.takesOrigin = true
+        report.zone = zone
+        let heard = reports.all
+        report.unheard = state.membership.members.filter { $0.name != identity.name && heard[memberID($0)]?.isFresh(.now()) != true }.map(
+            \.name)
         report.secret = secret
         report.diskMinimumBytes = diskGuard.space.minimumBytes
         report.archive = state.settings.archive.flatMap { settings in

@@ -20,11 +20,13 @@ package struct StalledLeaderTimer: Sendable {
     ///
     /// - Parameters:
     ///   - isSilent: whether the primary has given this node no sign of life for some seconds. The dump may not have noticed that yet.
+    ///   - lacksCandidate: whether a primary is needed, and this node reaches no server that can become it.
     ///   - pullers: returns the members that could pull. It is called only if this node has failed for too long.
     package mutating func successors(
-        isLeader: Bool, isSilent: Bool, _ status: Upstream.Status, at now: NIODeadline, pullers: () -> [Member]
+        isLeader: Bool, isSilent: Bool, lacksCandidate: Bool = false, _ status: Upstream.Status, at now: NIODeadline,
+        pullers: () -> [Member]
     ) -> [Member] {
-        let isCutOff = isSilent && status.state != .stopped
+        let isCutOff = lacksCandidate || isSilent && status.state != .stopped
         guard isLeader, isCutOff || status.state == .connecting || status.fullDisks.contains(.own) else {
             lastPull = max(lastPull, now)
             return []

@@ -50,7 +50,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private var isWanted = false
     private var task: RepeatedTask?
     private var ready: Ready?
-    private var isConnecting = false
+    /// The connection that is being made.
+    private var attempt: UpstreamConnection?
     private var failures = 0
     private var notBefore = NIODeadline.uptimeNanoseconds(0)
 
@@ -85,7 +86,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// Closes the connection, and forgets earlier failures.
     func end() {
         if let ready { ready.handler.leave(ready.context) }
-        ready = nil
+        // An attempt at a silent machine must not delay the connection to the next primary.
+        (ready, attempt) = (nil, nil)
         failures = 0
         notBefore = .uptimeNanoseconds(0)
     }
@@ -102,7 +104,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
             if ready.candidate == candidate { return ready.handler.ping(ready.context) }
             end()
         }
-        guard mayConnect, !isConnecting, .now() >= notBefore, let target = try? upstream.makeTarget(candidate) else { return }
+        guard mayConnect, attempt == nil, .now() >= notBefore, let target = try? upstream.makeTarget(candidate) else { return }
         connect(to: candidate, at: target)
     }
 
@@ -118,36 +120,35 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private var mayConnect: Bool { leader == .pulls || leader == .fails && upstream.status.state == .stopped }
 
     private func connect(to candidate: Int, at target: Upstream.Target) {
-        isConnecting = true
         let upstream = upstream
         let handler = upstream.makeHandler(target, upstream.ours(upstream.committed.snapshot.state), for: .standby) { _ in
             // No answer of a server can cause this call: a connection with this purpose never begins a dump by itself.
             preconditionFailure("a standby is told what to dump when it begins")
         }
-        let settings = upstream.settings
+        attempt = handler
+        let id = ObjectIdentifier(handler)
         handler.onReady = { [weak self, unowned handler] context in
             var target = target
             target.address = context.remoteAddress
             upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
-                guard let self, comparison.failure == nil, settings.isSameOrder(as: upstream.settings), handler.isReady else {
+                guard let self, comparison.failure == nil, attempt === handler, handler.isReady else {
                     handler.leave(context)
-                    self?.failed()
+                    self?.failed(id)
                     return
                 }
-                isConnecting = false
                 end()
                 ready = Ready(handler: handler, context: context, candidate: candidate)
                 handler.onEnd = { [weak self] _ in if self?.ready?.handler === handler { self?.ready = nil } }
             }
         }
-        handler.onEnd = { [weak self] _ in self?.failed() }
-        upstream.open(handler, to: target) { [weak self] in if case .failure = $0 { self?.failed(hasTriedToLogIn: false) } }
+        handler.onEnd = { [weak self] _ in self?.failed(id) }
+        upstream.open(handler, to: target) { [weak self] in if case .failure = $0 { self?.failed(id, hasTriedToLogIn: false) } }
     }
 
     /// - Parameter hasTriedToLogIn: false if the server could not be reached. Then the node must be ready soon after it is back.
-    private func failed(hasTriedToLogIn: Bool = true) {
-        guard isConnecting else { return }
-        isConnecting = false
+    private func failed(_ id: ObjectIdentifier, hasTriedToLogIn: Bool = true) {
+        guard attempt.map(ObjectIdentifier.init) == id else { return }
+        attempt = nil
         if hasTriedToLogIn { failures += 1 }
         notBefore = .now() + CandidateChoice.delay(after: max(failures, 1), from: Self.firstPause, upTo: Self.maxPause)
     }

@@ -121,6 +121,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     /// A connection that is ready for the next dump.
     var standby: Standby?
     private var isConnecting = false
+    /// Identifies the connection that is being made; nil if there is none, or if it was given up.
+    private var attempt: ObjectIdentifier?
     private var retry: Scheduled<Void>?
     private(set) var isPausedForSpace = false
     /// Blocks of servers that are not in the log yet.
@@ -190,6 +192,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             guard !isSame else { return }
             standby?.end()
             endLoginPauses()
+            abandonAttempt()
             resetCandidates()
             disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed"))
             // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection whose end
@@ -203,10 +206,15 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     package func tryAgain() {
         loop.execute { [self] in
             endLoginPauses()
+            abandonAttempt()
             resetCandidates()
             reconsider()
         }
     }
+
+    /// Stops waiting for a connection that is being made. If the server's machine is silent, that takes ten seconds, and commits at the next primary
+    /// would wait as long.
+    private func abandonAttempt() { if attempt.take() != nil { isConnecting = false } }
 
     /// The disks that are nearly full: this node's, or those of so many other members that no majority has space.
     package enum Disks { case own, others }
@@ -284,7 +292,6 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                     .upstreamSettings, "the upstream's settings cannot be used: \(error)", hint: "Set them with kingbus-ctl upstream set."))
             return reconsider()
         }
-        let settings = settings
         let state = committed.snapshot.state
         let contact = NIOLoopBoundBox(UpstreamContact(epoch: max(state.epoch, 1)), eventLoop: loop)
         let makeStart: UpstreamConnection.MakeStart = { [self] preparation in
@@ -303,13 +310,14 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         }
         isConnecting = true
         let handler = makeHandler(target, ours(state), makeStart: makeStart)
+        attempt = ObjectIdentifier(handler)
         open(handler, to: target) { [self] result in
-            isConnecting = false
             // If the settings have changed since then, this connection would continue to pull from the old upstream.
-            guard settings.isSameOrder(as: self.settings) else {
+            guard attempt == ObjectIdentifier(handler) else {
                 if case .success(let channel) = result { channel.close(promise: nil) }
-                return reconsider()
+                return
             }
+            (attempt, isConnecting) = (nil, false)
             switch result {
             case .failure(let failure):
                 failed(candidate, failure)

@@ -299,9 +299,11 @@ struct Flashback: ParsableCommand {
         let refusal: RewindRefusal?
         do throws(ToolError) {
             var rewind = try Rewind(undo, logLine: logLine) { (isLogged) throws(ToolError) in
-                try Target(url, uuid: target.targetUuid, passwordFile: passwordFile, isLogged: isLogged, writerZone: zone.writerTimeZone) {
-                    logLine(.warning, $0)
-                }
+                let server = try Target(
+                    url, uuid: target.targetUuid, passwordFile: passwordFile, isLogged: isLogged, writerZone: zone.writerTimeZone
+                ) { logLine(.warning, $0) }
+                if let id = target.whileSession { try server.checkSession(id) }
+                return server
             }
             refusal = try rewind.run(inputs)
         } catch { throw report(error) }

@@ -116,6 +116,11 @@ struct KingbusNode: AsyncParsableCommand {
     var heartbeatInterval: String?
     @Option(help: "A number from 0 to 100. Of the nodes that have caught up, the one with the highest number leads (default: 50).")
     var leaderPriority: String?
+    @Option(
+        help:
+            "Where the node runs, named as with kingbus-ctl servers add --zone. Among equal priorities, a node in the primary's zone leads."
+    )
+    var zone: String?
     @Option(help: "A program that the leader runs before and after each change of the MySQL primary.", completion: .file())
     var failoverHook: String?
     @Option(help: "A file with the key that encrypts passwords in the log (default: DATA-DIR/secret).", completion: .file())

@@ -123,6 +123,10 @@ extension NodeConfiguration {
         guard (0...100).contains(leaderPriority) else {
             throw NodeError("--leader-priority must be a whole number from 0 to 100", exitCode: 64)
         }
+        zone = options.zone.flatMap { $0.isEmpty ? nil : $0 }
+        guard zone.map(RegisteredServer.isName) != false else {
+            throw NodeError("--zone must have \(RegisteredServer.nameRule)", exitCode: 64)
+        }
         failoverHook = try options.failoverHook.map(Self.checkedHook)
         maxUserConnections = options.maxUserConnections.map { Int($0) ?? 0 }
         guard maxUserConnections ?? 1 >= 1 else {

@@ -10,6 +10,9 @@ package struct FailoverSettingsAnswer: APIObject {
     package var maxPerHour: UInt64
     @Field("Whether a new primary runs the scheduled events that were enabled at the old one.")
     package var enableEvents: Bool
+    /// Release 0.5.0 does not send it.
+    @Field("Whether an automatic failover may choose a server outside the zone of the primary.", .newer)
+    package var crossZones: Bool?
 
     package init() {}
 
@@ -24,6 +27,7 @@ package struct FailoverSettingsAnswer: APIObject {
         self.init(
             detectAfter: policy.detectSeconds, stuckAfter: policy.stuckSeconds, maxPerHour: policy.maxPerHour,
             enableEvents: policy.enablesEvents)
+        crossZones = policy.crossesZones
     }
 }
 
@@ -37,6 +41,8 @@ package struct FailoverSettingsChange: RequestParameters {
     package var maxPerHour: WholeNumber?
     @Field("Whether a new primary runs the scheduled events that were enabled at the old one.")
     package var enableEvents: Bool?
+    @Field("Whether an automatic failover may choose a server outside the zone of the primary.", .occasional)
+    package var crossZones: Bool?
 
     package init() {}
 
@@ -61,6 +67,7 @@ package struct FailoverSettingsChange: RequestParameters {
         if let seconds = new.stuckSeconds { new.stuckSeconds = try check(seconds, "stuck_after", FailoverPolicy.stuckRange, " seconds") }
         if let count = maxPerHour?.value { new.maxPerHour = try check(count, "max_per_hour", FailoverPolicy.maxPerHourRange, "") }
         new.enablesEvents = enableEvents ?? new.enablesEvents
+        new.crossesZones = crossZones ?? new.crossesZones
         return new
     }
 }

@@ -55,6 +55,8 @@ package struct MemberStatus: APIObject {
     /// Release 0.3.0 does not send it.
     @Field("How long the member's disk has not finished a write; 0 if nothing waits for it. Null if it is not known.")
     package var diskStalledSeconds: Double?
+    @Field("Only if the member has the option --zone: its value.", .occasional)
+    package var zone: String?
 
     package init() {}
 

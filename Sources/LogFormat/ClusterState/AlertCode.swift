@@ -8,6 +8,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case noLeader = "no_leader"
     case memberUnreachable = "member_unreachable"
     case memberOneWay = "member_one_way"
+    case memberLink = "member_link"
     case memberRefused = "member_refused"
     case memberRemoved = "member_removed"
     case memberOutdated = "member_outdated"
@@ -38,6 +39,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
 
     case noPrimary = "no_primary"
     case primaryGone = "primary_gone"
+    case primaryIsolated = "primary_isolated"
     case primaryClosed = "primary_closed"
     case primaryStuck = "primary_stuck"
     case primarySemiSync = "primary_semi_sync"

@@ -110,6 +110,15 @@ public struct RegisteredServer: Hashable, Sendable {
 
     public static let defaultPriority: UInt64 = 100
 
+    /// Describes ``isName(_:)`` in a message.
+    package static let nameRule: String = "at most \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ ."
+
+    /// Whether a text may be the name of a server or a zone. Names are parts of paths, also in the settings of load balancers.
+    package static func isName(_ text: String) -> Bool {
+        text.utf8.count <= FailoverSettings.maxNameBytes
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+    }
+
     public init(name: String, url: String, sealedPassword: [UInt8], serverUUID: String, priority: UInt64 = Self.defaultPriority) {
         self.name = name
         self.url = url

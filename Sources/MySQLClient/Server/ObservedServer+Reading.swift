@@ -81,7 +81,9 @@ extension ObservedServer {
         try readVariables(connection)
         if !showsEvents { events = nil }
         // The list of all sessions can be long, so it is not read while commits end.
-        if !waits { if !isReadOnly, executed == before { try readSlowCommits(connection) } else { slowCommits = [] } }
+        if !waits {
+            if !isReadOnly, executed == before { try readSlowCommits(connection) } else { (slowCommits, isAwaitingACK) = ([], false) }
+        }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
         if release < ServerVersion(8, 0, 11) {
             takeStatus(try connection.query("SHOW GLOBAL STATUS WHERE Variable_name IN (\(Self.list(Self.statusVariables)))"))
@@ -97,7 +99,7 @@ extension ObservedServer {
 
     private static let stateVariables = [
         "version", "version_comment", "server_uuid", "server_id", "read_only", "super_read_only", "offline_mode", "max_connections",
-        "skip_replica_start",
+        "skip_replica_start", "replica_net_timeout", "slave_net_timeout",
     ]
 
     private mutating func readVariables(_ connection: MySQLConnection) throws(ClientError) {
@@ -128,7 +130,8 @@ extension ObservedServer {
     private mutating func readSlowCommits(_ connection: MySQLConnection) throws(ClientError) {
         // Without this privilege, the session that waits for an ACK could be hidden.
         let isVisible = release >= ServerVersion(8, 0, 26) && grants?.has("PROCESS") == true
-        slowCommits = isVisible ? try connection.query("SHOW PROCESSLIST").slowCommits : []
+        let sessions = isVisible ? try connection.query("SHOW PROCESSLIST") : ResultSet(columns: [])
+        (slowCommits, isAwaitingACK) = (sessions.slowCommits, sessions.isAwaitingACK)
         guard !slowCommits.isEmpty else { return }
         do throws(ClientError) {
             let rows = try connection.query(
@@ -164,6 +167,11 @@ extension ObservedServer {
             guard case .server(let code) = error.code else { throw error }
             isLocked = code == Self.timeIsOver
         }
+        // A busy primary has very many locks, and a backup there delays no failover.
+        guard isReadOnly, self["performance_schema"] == "ON" else { return hasBackupLock = false }
+        let holders = try connection.permitted(
+            "\(Self.timedSelect) 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE = 'BACKUP LOCK' AND LOCK_TYPE = 'SHARED'")
+        hasBackupLock = holders?.rows.isEmpty == false
     }
 
     private mutating func takeStatus(_ rows: ResultSet) {
@@ -194,10 +202,10 @@ extension ResultSet {
     /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
     /// ACK, has another state.
     package var slowCommits: Set<UInt64> {
+        guard !isAwaitingACK else { return [] }
         var ids: Set<UInt64> = []
         for row in rows.indices {
             let state = text(row: row, column: "State") ?? ""
-            guard !state.hasPrefix("Waiting for semi-sync ACK") else { return [] }
             // The time of an applier is its lag.
             guard text(row: row, column: "User") != "system user" else { continue }
             guard state == "waiting for handler commit", text(row: row, column: "Time") != "0",
@@ -206,6 +214,11 @@ extension ResultSet {
             ids.insert(id)
         }
         return ids
+    }
+
+    /// ``ObservedServer/isAwaitingACK``, from the answer to SHOW PROCESSLIST.
+    fileprivate var isAwaitingACK: Bool {
+        rows.indices.contains { text(row: $0, column: "State")?.hasPrefix("Waiting for semi-sync ACK") == true }
     }
 
     /// The values in the second column, by the names in the first one in lower case.

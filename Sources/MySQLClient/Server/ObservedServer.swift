@@ -22,6 +22,11 @@ package struct ObservedServer: Hashable, Sendable {
     package var isOffline = false
     /// Whether a global read lock makes all writes wait. It is false if the user lacks the privilege to find that out.
     package var isLocked = false
+    /// Whether a session holds `LOCK INSTANCE FOR BACKUP`, as XtraBackup and mydumper do. `STOP REPLICA` fails then. It is false for a server that
+    /// accepts writes, and without performance_schema.
+    package var hasBackupLock: Bool = false
+    /// Whether a commit waits for an ACK. Like ``slowCommits``, it is not asked while the server commits.
+    package var isAwaitingACK: Bool = false
     /// The ids of the sessions that are in a commit, with a statement that has lasted a second. It is empty if any commit waits for an ACK, because
     /// the others then wait behind that one. It is also empty if the server has committed something since its last answer over this connection.
     package var slowCommits: Set<UInt64> = []

@@ -13,6 +13,8 @@ package struct ReplicationChannel: Hashable, Sendable {
     /// Whether it is connected to the source.
     package var isConnected = false
     package var isApplying = false
+    /// How far it has received the current file of the source, in bytes.
+    package var receivedPosition: UInt64 = 0
     /// Why it does not receive; empty if nothing is wrong.
     package var receiverError = ""
     /// The number of ``receiverError``; nil if there is none.
@@ -60,6 +62,7 @@ package struct ReplicationChannel: Hashable, Sendable {
         isReceiving = !receiver.isEmpty && receiver != "No"
         isConnected = receiver == "Yes"
         isApplying = text("Replica_SQL_Running", "Slave_SQL_Running") == "Yes"
+        receivedPosition = UInt64(text("Read_Source_Log_Pos", "Read_Master_Log_Pos")) ?? 0
         receiverError = text("Last_IO_Error")
         receiverErrorCode = UInt16(text("Last_IO_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
         applierError = text("Last_SQL_Error")

@@ -376,6 +376,11 @@ extension Requirement {
         privileges(
             "privileges for tagged GTIDs", ["TRANSACTION_GTID_TAG"], from: ServerVersion(8, 3, 0), [.primary: .advice],
             "A former primary with a tagged GTID of its own cannot replicate again. Grant it only if all servers run MySQL 8.3 or newer."),
+        // It matters only with a setting of the cluster, so the alerts report it.
+        Self(
+            name: "privileges to enable events", wanted: "SET_ANY_DEFINER, before MySQL 8.2 SET_USER_ID", levels: [.primary: .advice],
+            meaning: "With --enable-events, Kingbus cannot enable the scheduled events at a new primary.", reads: []
+        ) { _ in [] },
     ]
 }
 

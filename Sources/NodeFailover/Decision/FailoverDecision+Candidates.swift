@@ -15,6 +15,20 @@ extension FailoverDecision {
         return ordered(allowed.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
     }
 
+    /// The servers that could replace the open primary without a person, the best one first.
+    package var automaticCandidates: [String] {
+        candidates(besides: primaryName).filter { view.settings[$0].flatMap(zoneToStayIn) == nil }
+    }
+
+    /// The zone of the primary, or of the one that was closed; empty if it has none.
+    var primaryZone: String { (view.settings.openPrimary ?? view.settings.primary.flatMap { view.settings[$0.former] })?.zone ?? "" }
+
+    /// Why only a person may choose a server, as a clause; nil if its zone is no reason.
+    package func zoneToStayIn(_ server: RegisteredServer) -> String? {
+        guard !view.settings.policy.crossesZones, !primaryZone.isEmpty, server.zone != primaryZone else { return nil }
+        return "it is not in the zone \(primaryZone), so only a person may choose it"
+    }
+
     /// The server of an adoption that is under way. Its clients may write while it does not answer Kingbus, so no other one may be chosen.
     var adopted: String? {
         guard view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause == .adoption else { return nil }
@@ -48,6 +62,11 @@ extension FailoverDecision {
         if let reason = reasonNotToOpen(server, isNamed: isNamed) { return reason }
         guard let facts = facts[server.name], !isAdopted(server, facts, isNamed: isNamed) else { return nil }
         guard server.standing == .member || !facts.isOpen else { return Self.notBack }
+        if view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause.isAutomatic, !isNamed,
+            primary.target != server.name, let reason = zoneToStayIn(server)
+        {
+            return reason
+        }
         if let channel = facts.channel, !channel.isApplying, !channel.error.isEmpty {
             return "its replication has stopped: \(channel.error)"
         }

@@ -11,6 +11,10 @@ extension FailoverDecision {
     private static let eventSeconds: UInt64 = 60
 
     var next: Action {
+        // This ends only a session of Kingbus, so maintenance does not forbid it.
+        if let name = view.unsettled.filter({ view.running[$0] == nil && !view.backingOff.contains($0) }).min() {
+            return .perform(.endEarlierTask, on: name)
+        }
         guard let primary = view.settings.primary, primary.step == .open else { return wanted }
         if view.settings.maintenance.contains(where: { $0.until <= view.now }) { return .change(.endMaintenance) }
         if let hold = holdInMaintenance { return hold }

@@ -20,7 +20,7 @@ extension FailoverDecision {
     private func criteria(of server: RegisteredServer) -> [Criterion] {
         let oldest = self.facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
         let facts = self.facts[server.name] ?? ObservedServer()
-        let zone = (view.settings.openPrimary ?? view.settings.primary.flatMap { view.settings[$0.former] })?.zone ?? ""
+        let zone = primaryZone
         return [
             Criterion(isWorse: server.name != view.settings.primary?.target, "it was asked for", "it was not asked for"),
             Criterion(
@@ -30,6 +30,8 @@ extension FailoverDecision {
             Criterion(
                 isWorse: facts.isLocked || !isNear(server.name), "it can have everything within seconds",
                 facts.isLocked ? "it has a global read lock" : "it is more than \(Self.nearSeconds) s behind"),
+            // Its backup would be ended.
+            Criterion(isWorse: facts.hasBackupLock, "no backup runs there", "a backup runs there"),
             // A server of an older release series may not be able to replicate from it.
             Criterion(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
             // The other one would skip its transactions.
@@ -59,9 +61,14 @@ extension FailoverDecision {
 
     /// Why a server comes before all other candidates, as a clause.
     package func reasonToPrefer(_ name: String, besides excluded: Set<String>) -> String {
-        if name == view.settings.primary?.target { return "it was asked for" }
-        guard let rival = candidates(besides: excluded.union([name])).first else { return "no other server can become the primary" }
-        return reasons(for: name, before: rival)?.better ?? "writers would wait longer for \(rival)"
+        let lock = facts[name]?.lock.map { "; a failover ends the session that has \($0) there" } ?? ""
+        if name == view.settings.primary?.target { return "it was asked for" + lock }
+        if name == wayBack { return "the planned change has not ended in time" }
+        guard let rival = candidates(besides: excluded.union([name])).first else {
+            let slow = candidates(besides: [name]).first { $0 != view.settings.openPrimary?.name }
+            return (slow.map { "\($0) has failed, or is too slow" } ?? "no other server can become the primary") + lock
+        }
+        return (reasons(for: name, before: rival)?.better ?? "writers would wait longer for \(rival)") + lock
     }
 
     /// The event for the history that only the leader can make; nil if the settings show everything about the change.

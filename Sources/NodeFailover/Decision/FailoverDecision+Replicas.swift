@@ -79,6 +79,7 @@ extension FailoverDecision {
             // FLUSH PRIVILEGES, for example, gets a GTID in spite of super_read_only.
             return prove(errant, at: server, unprovedReason: "somebody has written to this replica") ?? giveAway(errant, of: server)
         }
+        if let action = move(server, facts) { return action }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
         return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil
     }

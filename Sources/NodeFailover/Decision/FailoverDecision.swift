@@ -44,13 +44,21 @@ package struct FailoverDecision {
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.
         var stepAge = 0.0
+        /// The time since this leader closed the primary in a planned change, in seconds; nil if the last change was another one.
+        var plannedAge: Double?
+        /// The servers that are not in ``facts`` because a session that is not a running task holds the ``TaskLock`` there.
+        var unsettled: Set<String> = []
+        /// The replicas whose source could not be changed. Kingbus may have left their receiver stopped.
+        var unmoved: Set<String> = []
+        /// The servers that answer, but at which a new login fails. Every task needs one.
+        package var refusing: Set<String> = []
         /// The servers that answer, and are not in ``facts`` only because they have not answered since their last task.
         var outdated: Set<String> = []
         /// Candidates that failed in this epoch.
         var failed: Set<String> = []
         /// The servers with a task that failed and must not be repeated yet.
         var backingOff: Set<String> = []
-        /// The servers at which a setting was restored just now. If that had no effect, it must not be repeated at once.
+        /// The servers at which a task that ``ServerTask/isOptional`` has ended just now. If that had no effect, it must not be repeated at once.
         var restored: Set<String> = []
         /// The task that is under way for each server.
         var running: [String: ServerTask] = [:]
@@ -63,6 +71,7 @@ package struct FailoverDecision {
         package var featureLevel = FeatureLevel.supported
         /// The address at which replicas connect to this node.
         var address: HostPort?
+        var sources = ReplicaSources()
         /// Seconds since 1970.
         package var now: UInt64 = 0
     }
@@ -137,10 +146,6 @@ package struct FailoverDecision {
         }
     }
 
-    /// How long a planned change waits for the log and the next primary to have everything, in seconds.
-    static let leavingTimeout = 5.0
-    /// After this time, in seconds, a `SET GLOBAL super_read_only = ON` has ended: it waits for up to four locks, three seconds each.
-    static let lockTimeout = 13.0
     /// After this time a candidate that lacks transactions is connected to this node, in seconds.
     static let receivingTimeout = 1.0
     /// A candidate that does not answer for this long is given up, in seconds.
@@ -166,14 +171,23 @@ package struct FailoverDecision {
         // The server that a person has named may have clients already. It must not look as if it were gone.
         if view.settings.openPrimary == nil, view.outdated.contains(primary.target) { return .wait(for: primary.target) }
         switch primary.step {
-        case .open: return keepOpen(primary) ?? reconcileReplicas() ?? reconcileEvents() ?? runningTask ?? .wait(for: "")
+        case .open:
+            return keepOpen(primary) ?? reconcileReplicas() ?? reconcileEvents() ?? runningTask
+                ?? .wait(for: lacksCandidate ? Self.anyCandidate : "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
         case .closed:
-            return choose(besides: view.failed) ?? reconcileReplicas() ?? waitForAdopted
-                ?? .wait(for: "a server that can become the primary")
-        case .chosen: return prepare(primary)
+            return goBack(insteadOf: choose(besides: view.failed) ?? reconcileReplicas() ?? waitForAdopted ?? .wait(for: Self.anyCandidate))
+        case .chosen: return goBack(insteadOf: prepare(primary))
         }
+    }
+
+    static let anyCandidate = "a server that can become the primary"
+
+    /// Whether a primary is needed, and this node knows no server that can become it.
+    var lacksCandidate: Bool {
+        guard view.settings.openPrimary != nil else { return view.settings.primary != nil && candidates(besides: []).isEmpty }
+        return view.isPrimaryOverdue && reasonNotToReplace == nil && automaticCandidates.isEmpty
     }
 
     /// Nil unless an adoption is under way.
@@ -229,9 +243,12 @@ package struct FailoverDecision {
         return reconcileReplicas() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
     }
 
-    private func replace(because cause: PrimaryStep.Cause) -> Action? {
-        guard cause == .request || reasonNotToReplace == nil, !candidates(besides: primaryName).isEmpty else { return nil }
-        return .change(.close(cause, lossRisk: view.lossRisk))
+    func replace(because cause: PrimaryStep.Cause) -> Action? {
+        let isPossible =
+            cause == .request
+            ? obstacleToOpening(nil) == nil && !candidates(besides: primaryName).isEmpty
+            : reasonNotToReplace == nil && !automaticCandidates.isEmpty
+        return isPossible ? .change(.close(cause, lossRisk: view.lossRisk)) : nil
     }
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
@@ -241,13 +258,12 @@ package struct FailoverDecision {
         guard view.settings.mayChangeAutomatically(at: view.now) else {
             return "\(view.settings.policy.limitReached), so a person has to decide"
         }
-        if let other = writableServers(besides: primaryName).first(where: isPromotedByHand) {
-            return "\(other) accepts writes, so a person has to decide"
-        }
+        if let obstacle = obstacleToOpening(nil) { return "\(obstacle), so a person has to decide" }
         return view.lossRisk.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
     }
 
-    private var primaryName: Set<String> { Set([view.settings.primary?.server].compactMap(\.self)) }
+    /// The server of the present step, as a set.
+    package var primaryName: Set<String> { Set([view.settings.primary?.server].compactMap(\.self)) }
 
     // MARK: - Only one server accepts writes
 
@@ -264,52 +280,29 @@ package struct FailoverDecision {
         observed(name).map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
     }
 
+    private func staysWritable(_ name: String) -> Bool { isPromotedByHand(name) || view.isLeftAlone(name) }
+
+    /// Why a server could not be opened after the primary is closed, as a clause; nil if nothing outside it prevents that. Every way to close a
+    /// primary asks this first.
+    ///
+    /// - Parameter name: nil for any server.
+    package func obstacleToOpening(_ name: String?) -> String? {
+        writableServers(besides: primaryName).first { $0 != name && staysWritable($0) }.map { "\($0) accepts writes" }
+    }
+
     /// What must happen before a server is opened; nil if no other one accepts writes.
     private func closeOthers(besides name: String) -> Action? {
-        guard let other = writableServers(besides: [name]).first else { return nil }
-        guard isPromotedByHand(other) || view.isLeftAlone(other) || view.backingOff.contains(other) else {
+        // Going back only restores what was there seconds ago.
+        guard let other = writableServers(besides: [name]).first(where: { name != wayBack || !staysWritable($0) }) else { return nil }
+        guard staysWritable(other) || view.backingOff.contains(other) else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
         }
         return reconcileReplicas() ?? .wait(for: "\(other) to become read-only")
     }
 
-    // MARK: - A planned change
-
-    private func leave(_ primary: PrimaryStep) -> Action {
-        let name = primary.server
-        guard let old = facts[name] else {
-            // The hook has not allowed the change, so only the rules of an automatic one can.
-            if view.waitsForHook { return (view.isPrimaryOverdue ? replace(because: .silence) : nil) ?? .wait(for: name) }
-            return (view.isPrimarySilent ? replace(because: .request) : nil) ?? .wait(for: name)
-        }
-        if let wait = waitForTask(of: name) { return wait }
-        // Give up a change that another leader began: it may be old. The person who requested the change can request it again.
-        guard view.isOwnStep, view.stepAge < Self.leavingTimeout, !view.backingOff.contains(name) else {
-            // It may have restarted in the meantime, and lost transactions.
-            if old.isYetToBeOpened { return .change(.keep) }
-            if old.isReadOnly { return .perform(.open, on: name) }
-            // A statement of an earlier leader may still wait for a lock there, and make the server read-only later.
-            return view.isOwnStep || view.stepAge >= Self.lockTimeout ? .change(.keep) : .wait(for: "an earlier change to end")
-        }
-        if view.waitsForHook { return .wait(for: "the hook before-change") }
-        // The next primary could not be opened.
-        if let other = writableServers(besides: [name]).first(where: view.isLeftAlone) {
-            return .wait(for: "\(other) to become read-only")
-        }
-        guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
-        guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
-        // If the person named a server, only that one can be the next primary.
-        let candidates = candidates(besides: [name]).filter { primary.target.isEmpty || $0 == primary.target }
-        guard !candidates.contains(where: hasEverything) else { return rememberEvents() ?? .change(.close(.request)) }
-        guard candidates.isEmpty else { return .wait(for: "\(candidates.joined(separator: " or ")) to have everything") }
-        return .wait(
-            for: primary.target.isEmpty
-                ? "a server that can become the primary" : "\(primary.target), which cannot become the primary now")
-    }
-
     // MARK: - The next primary
 
-    private func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: facts[name]?.executed ?? GTIDSet()) }
+    func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: facts[name]?.executed ?? GTIDSet()) }
 
     private func choose(besides excluded: Set<String>) -> Action? {
         // If all have failed, try them again.
@@ -346,6 +339,11 @@ package struct FailoverDecision {
             return reconcileReplicas() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
         }
         if let wait = waitForTask(of: name) { return wait }
+        // Writers would wait for the whole backup. A planned change goes back instead.
+        if facts.hasLock, facts.isReadOnly, view.plannedAge ?? .infinity >= Self.returnTimeout, !view.restored.contains(name) {
+            let free = others.first { name != primary.target && hasEverything($0) && self.facts[$0]?.hasLock == false }
+            return free.map { .change(.choose($0)) } ?? .perform(.endLocks, on: name)
+        }
         guard view.required.isSubset(of: facts.executed) else {
             // Somebody has switched this on. The server applies nothing while it waits for ACKs.
             if facts.waitsForACK { return .perform(.fence, on: name) }
@@ -360,7 +358,8 @@ package struct FailoverDecision {
             }
             // If a leader died while it changed the source, the server may not receive at all.
             let isStopped = !channel.isReceiving || !channel.isApplying && channel.error.isEmpty
-            if view.stepAge >= Self.receivingTimeout, let address = view.address, isStopped || channel.source != address {
+            let isDue = view.stepAge >= Self.receivingTimeout || view.sources.lost.contains(channel.source)
+            if isDue, let address = view.address, isStopped || channel.source != address {
                 return .perform(.receive(from: address), on: name)
             }
             return .wait(for: "\(name) to have everything")

@@ -16,13 +16,19 @@ struct FailoverMemory: Sendable {
     private var epoch: UInt64 = 0
     private var step: PrimaryStep?
     private var stepSeenAt = NIODeadline.uptimeNanoseconds(0)
+    /// Whether the primary was read-only for a planned change at the last decision.
+    private var wasLeaving = false
+    /// When this leader closed the primary in a planned change; nil if the last change was another one, or a person has redirected it.
+    private var plannedAt: NIODeadline?
+    /// See ``FailoverDecision/View/unmoved``.
+    private var unmoved: Set<String> = []
     /// Candidates that failed in this epoch.
     private var failed: Set<String> = []
     /// When each server was last changed.
     private var changedAt: [String: NIODeadline] = [:]
     private var retryTimes: [String: NIODeadline] = [:]
     private var eventsRetryTime = NIODeadline.uptimeNanoseconds(0)
-    /// When a setting of each server was last restored.
+    /// When a task that ``ServerTask/isOptional`` last ended at each server.
     private var restoredAt: [String: NIODeadline] = [:]
     /// The transactions that each former primary must have before clients can read from it again.
     private var goals: [String: GTIDSet] = [:]
@@ -46,6 +52,11 @@ struct FailoverMemory: Sendable {
         if self.step != step {
             // A person may want a candidate again that has failed.
             if step.target != self.step?.target { failed.remove(step.target) }
+            if step.epoch != self.step?.epoch {
+                plannedAt = wasLeaving && step.cause == .request ? now : nil
+            } else if step.step == .leaving || step.step != .open && step.target != self.step?.target {
+                plannedAt = nil
+            }
             (self.step, stepSeenAt) = (step, now)
         }
         let beganAt = beganAt ?? now
@@ -53,6 +64,13 @@ struct FailoverMemory: Sendable {
         forgetOutdatedEvidence(view.settings)
         let answering = Set(view.facts.keys)
         view.facts = view.facts.filter { name, _ in answers[name].map { $0.askedAt > max(beganAt, changedAt[name] ?? beganAt) } ?? false }
+        // While a task runs, the holder is its own session.
+        view.unsettled = Set(view.facts.keys.filter { answers[$0]?.hasTask == true && running[$0] ?? .endEarlierTask == .endEarlierTask })
+        view.facts = view.facts.filter { !view.unsettled.contains($0.key) }
+        wasLeaving = step.step == .leaving && view.facts[step.server]?.isSuperReadOnly == true
+        view.plannedAge = plannedAt.map { Double((now - $0).nanoseconds) / 1e9 }
+        unmoved = unmoved.filter { view.facts[$0]?.channel?.isReceiving != true || answers[$0]?.hasTask == true }
+        view.unmoved = unmoved
         view.outdated = answering.subtracting(view.facts.keys)
         view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
         view.failed = failed
@@ -94,11 +112,17 @@ struct FailoverMemory: Sendable {
         guard let task = running.removeValue(forKey: name) else { return }
         let hasFailed = outcome.failure != nil
         changedAt[name] = now
+        guard outcome.failure?.isOutdated != true else { return }
+        if case .receive = task { if hasFailed { unmoved.insert(name) } else { unmoved.remove(name) } }
         // Its failure must not keep a person from changing the primary.
         if case .enableEvents = task { return eventsRetryTime = now + Self.eventsBackoff }
         if !hasFailed, case .replicate = task { goals[name] = nil }
-        if task.isRestoring { restoredAt[name] = now } else { retryTimes[name] = hasFailed ? now + Self.backoff : nil }
-        if hasFailed, step?.server == name, step?.step == .chosen { failed.insert(name) }
+        if task.isOptional {
+            restoredAt[name] = now
+        } else if hasFailed || task != .endEarlierTask {
+            retryTimes[name] = hasFailed ? now + Self.backoff : nil
+        }
+        if hasFailed, task != .endLocks, step?.server == name, step?.step == .chosen { failed.insert(name) }
         // A person may have removed the server or let it rejoin in the meantime.
         guard standingsAtTask[name] == standings[name] else { return }
         evidence[name, default: .init()].expendable.formUnion(outcome.expendable)

@@ -4,7 +4,7 @@ import MySQLClient
 import NodeUpstream
 
 /// Decides whether load balancers should send clients to a registered server. A node uses its own log and the server's last answer, so this also
-/// works without a leader.
+/// works without a leader. If its log is old, it does not know of a later primary, so it must see at the servers that there is none.
 package struct HealthCheck: Sendable {
     var settings: FailoverSettings
     /// Every committed transaction.
@@ -13,6 +13,10 @@ package struct HealthCheck: Sendable {
     var answer: ServerMonitor.Answer?
     /// Seconds since 1970.
     var now: UInt64
+    /// The time since the log last had all that a majority had, in seconds.
+    var logAgeSeconds = 0.0
+    /// The last answers of all servers that answer this node.
+    var allFacts: [String: ObservedServer] = [:]
 
     package init(settings: FailoverSettings, log: GTIDSet, answer: ServerMonitor.Answer? = nil, now: UInt64 = 0) {
         self.now = now
@@ -25,6 +29,9 @@ package struct HealthCheck: Sendable {
     package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
+        guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled else {
+            return "this node is cut off from the cluster, and another server may be the primary by now"
+        }
         guard let answer else { return isWritableForOthers() ? nil : "it does not answer" }
         return server.reasonNotToWrite(answer)
     }
@@ -50,7 +57,20 @@ package struct HealthCheck: Sendable {
         guard answer.progress.gap.isEmpty else { return "it has skipped transactions" }
         guard let maxLag else { return nil }
         guard let lag = answer.progress.lagSeconds(of: facts, behind: log) else { return "its lag is not known" }
-        return lag > maxLag ? "it is \(lag) s behind" : nil
+        guard lag <= maxLag else { return "it is \(lag) s behind" }
+        guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
+        let isLogComplete = isPrimaryUnrivalled && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
+        return isLogComplete ? nil : "its lag is not known, because this node is cut off from the cluster"
+    }
+
+    /// Whether each server that could have replaced the primary is seen to be read-only, and to have committed nothing that the log lacks.
+    private var isPrimaryUnrivalled: Bool {
+        guard let primary = settings.openPrimary else { return false }
+        return settings.servers.allSatisfy { server in
+            guard server.name != primary.name, server.priority > 0 else { return true }
+            guard let facts = allFacts[server.name], facts.serverUUID == server.serverUUID, facts.isReadOnly else { return false }
+            return facts.executed.committed(at: server.serverUUID).isSubset(of: log)
+        }
     }
 
     private static let unknown = "it is not registered"

@@ -1,8 +1,11 @@
 import Common
 import LogFormat
+import Logging
 
 /// A change at one server, or a question that takes long. Each one can be repeated, also after only a part of it was done.
 enum ServerTask: Hashable, Sendable {
+    /// End the session that holds the ``TaskLock``: that of an earlier leader, or of a task that has failed.
+    case endEarlierTask
     /// Accept writes whose commits wait for an ACK.
     case open
     /// Make the primary's commits wait for an ACK again, without a time limit.
@@ -13,7 +16,9 @@ enum ServerTask: Hashable, Sendable {
     case restoreReplica
     /// End all writes, within seconds.
     case makeReadOnly
-    /// Make the server receive from this node. The node that it uses now may be cut off without noticing it.
+    /// End the sessions of a backup, whose locks keep the server from becoming the primary.
+    case endLocks
+    /// Make the server receive from a node. The one that it uses now may be gone or cut off, and MySQL notices that late.
     case receive(from: HostPort)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
     case endReplication
@@ -53,9 +58,14 @@ extension ServerTask {
     /// Whether it only sets again what somebody has changed.
     var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
 
+    /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
+    var isOptional: Bool { isRestoring || self == .endLocks }
+
     /// For the log.
     var name: String {
         switch self {
+        case .endEarlierTask: "end earlier task"
+        case .endLocks: "end locks"
         case .open: "open"
         case .restoreWaiting, .restorePrimary, .restoreReplica: "restore"
         case .makeReadOnly: "make read-only"
@@ -73,6 +83,8 @@ extension ServerTask {
     /// Completes "waiting for db1 to …".
     var goal: String {
         switch self {
+        case .endEarlierTask: "end the session of an earlier task"
+        case .endLocks: "end the sessions that lock it"
         case .open: "accept writes"
         case .restoreWaiting: "make its commits wait for the cluster"
         case .restorePrimary, .restoreReplica: "save the settings for its next start"
@@ -97,36 +109,35 @@ extension ServerTask {
 
     private func perform(at target: ServerTarget, expendable: inout GTIDSet) throws(ServerTaskError) {
         switch self {
-        case .open: try ServerSession(at: target).open()
-        case .restoreWaiting: try ServerSession(at: target).restoreWaiting()
-        case .restorePrimary: try ServerSession(at: target).restorePrimary()
-        case .restoreReplica: try ServerSession(at: target).restoreReplica()
-        case .makeReadOnly: try Self.makeReadOnly(target)
-        case .receive(let address): try ServerSession(at: target).receive(from: address)
-        case .endReplication: try ServerSession(at: target).endReplication()
-        case .fence: try ServerSession(at: target).fence(unreported: &expendable)
         case .examine(let surplus, let unprovedReason):
             try SurplusExamination.run(surplus, unprovedReason: unprovedReason, at: target)
             expendable = surplus
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
-        case .giveAway(let gtids, _): try ServerSession(at: target).giveAway(gtids)
-        case .replicate(let lost): try ServerSession(at: target).replicate(until: target.required, recovering: lost)
-        case .enableEvents(let events): try ServerSession(at: target).enable(events)
+        case .giveAway(let gtids, _):
+            let session = try ServerSession(at: target)
+            try target.confirm()
+            try session.giveAway(gtids)
+        default: try ServerSession.change(target) { (session) throws(ServerTaskError) in try perform(in: session, target, &expendable) }
         }
     }
 
-    /// The server remains writable if this fails.
-    private static func makeReadOnly(_ target: ServerTarget) throws(ServerTaskError) {
-        let session = try ServerSession(at: target)
-        do throws(ServerTaskError) {
-            try session.run("SET SESSION lock_wait_timeout = 3")
-            try session.run("SET GLOBAL super_read_only = ON")
-        } catch {
-            // MySQL may have set `read_only` already, so that ordinary clients cannot write. The statement may also still wait for a lock.
-            let other = try ServerSession(at: target)
-            other.end(session)
-            try other.run("SET GLOBAL read_only = OFF")
-            throw ServerTaskError(reason: "a statement or a lock there lasts too long: \(error.reason)")
+    private func perform(in session: ServerSession, _ target: ServerTarget, _ expendable: inout GTIDSet) throws(ServerTaskError) {
+        switch self {
+        case .endEarlierTask, .examine, .undo, .giveAway: break
+        case .open: try session.open()
+        case .restoreWaiting: try session.restoreWaiting()
+        case .restorePrimary: try session.restorePrimary()
+        case .restoreReplica: try session.restoreReplica()
+        case .makeReadOnly: try session.makeReadOnly()
+        case .endLocks:
+            let ids = try session.endLocks()
+            guard !ids.isEmpty else { return }
+            target.tools.logger.warning("\(target.name): sessions with the lock of a backup are ended: \(ids.joined(separator: ", "))")
+        case .receive(let address): try session.receive(from: address)
+        case .endReplication: try session.endReplication()
+        case .fence: try session.fence(unreported: &expendable)
+        case .replicate(let lost): try session.replicate(until: target.required, recovering: lost)
+        case .enableEvents(let events): try session.enable(events)
         }
     }
 }

@@ -8,12 +8,15 @@ import NIOCore
 ///     schedule.ended(call, failure: nil, at: .now())
 ///     schedule.record(in: &settings, at: now)         // one entry of the log, if it returns true
 ///
-/// A change waits for `before-change` and `closed`. These begin at once, so that the hook of an earlier event never delays a failover. The other
-/// events follow each other in the order of the history. The log has the end of each, so the next leader repeats only those that have not ended.
+/// A change waits for `before-change` and `closed`. A planned change first waits for all earlier calls, while the primary still works. `closed` begins
+/// at once, so that no earlier call delays a failover. A `promoted` of an earlier epoch is ended before that, because it would send clients to the
+/// closed server. The other events follow each other in the order of the history. The log has the end of each, so the next leader repeats only those that have not ended.
 struct HookSchedule: Sendable {
     /// The call that the current step waits for.
     private struct Gate {
         var call: HookCall
+        /// Whether it may begin. A later event must not end it again.
+        var isDue = true
         var endedAt: NIODeadline?
         var failure: String?
 
@@ -31,7 +34,10 @@ struct HookSchedule: Sendable {
 
     init(hasHook: Bool) { self.hasHook = hasHook }
 
-    var wanted: [HookCall] { (gate.flatMap { $0.endedAt == nil ? [$0.call] : nil } ?? []) + queue.prefix(1) }
+    var wanted: [HookCall] {
+        guard let gate, gate.isDue, gate.endedAt == nil else { return Array(queue.prefix(1)) }
+        return [gate.call] + queue.prefix(1)
+    }
 
     /// Takes note of new events, and tells the decision whether to wait.
     ///
@@ -40,6 +46,7 @@ struct HookSchedule: Sendable {
         guard hasHook else { return }
         takeEvents(settings)
         updateGate(view, settings, at: now)
+        if queue.isEmpty { gate?.isDue = true }
         guard let gate else { return }
         view.waitsForHook = gate.endedAt == nil || gate.isCancelling
         // The time that a planned change may take begins after its hook.
@@ -54,6 +61,7 @@ struct HookSchedule: Sendable {
         if settings.featureLevel < .five, let old = settingsWithoutHistory { new += settings.events(since: old).filter(\.kind.hasHook) }
         settingsWithoutHistory = settings.featureLevel < .five ? settings : nil
         queue += new.filter { $0.kind != .closed }.map { HookCall(for: $0, in: settings) }
+        queue.removeAll { $0.name == HistoryEvent.Kind.promoted.rawValue && $0.epoch != settings.failover.primary?.epoch }
     }
 
     private mutating func updateGate(_ view: FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
@@ -72,7 +80,7 @@ struct HookSchedule: Sendable {
                         cause: step.cause)
             }
         let hasEnded = event.kind == .closed && event.hook != .due
-        gate = Gate(call: HookCall(name, for: event, in: settings), endedAt: hasEnded ? now : nil)
+        gate = Gate(call: HookCall(name, for: event, in: settings), isDue: step.step != .leaving, endedAt: hasEnded ? now : nil)
     }
 
     /// - Parameter failure: completes "the hook …"; nil if it has succeeded.
@@ -96,7 +104,9 @@ struct HookSchedule: Sendable {
         let step = settings.failover.primary
         for event in settings.history.awaitingHook {
             // Such a hook may power off a server, which may be the primary again by now.
-            let isLate = event.kind == .closed && (event.epoch != step?.epoch || settings.failover.openPrimary != nil)
+            let isLate =
+                [.closed, .promoted].contains(event.kind) && event.epoch != step?.epoch
+                || event.kind == .closed && settings.failover.openPrimary != nil
             guard !hasHook || isLate || ends.keys.contains(event.number) else { continue }
             if settings.history.endHook(of: event.number, failure: ends[event.number] ?? nil) { isChanged = true }
         }

@@ -9,6 +9,10 @@ extension ObservedServer {
     /// this is false.
     package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
 
+    /// The lock that would delay its opening, with an article; nil if there is none.
+    var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "the lock of a running backup" : nil }
+    var hasLock: Bool { isLocked || hasBackupLock }
+
     /// Why commits that it reports to its clients can be lost, if it is the primary.
     package var weaknesses: [String] {
         var weaknesses: [String] = []

@@ -15,6 +15,8 @@ struct ServerTarget: Sendable {
     var required = GTIDSet()
     /// The `server_uuid` with which it is registered; empty if that is not known.
     var serverUUID = ""
+    /// Blocks until a majority has confirmed that the term and the epoch are still those in which the task was decided; false if they are not.
+    var isCurrent: @Sendable () -> Bool = { false }
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.
@@ -24,6 +26,8 @@ package final class ServerMonitor: Sendable {
         /// When the question was sent.
         var askedAt: NIODeadline
         package var progress = ServerProgress()
+        /// Whether a session held the ``TaskLock`` before these facts were read.
+        var hasTask = false
     }
 
     private struct State {
@@ -34,13 +38,13 @@ package final class ServerMonitor: Sendable {
     }
 
     private let logger: Logger
-    private let required: @Sendable () -> GTIDSet
+    private let log: @Sendable () -> LogMoment
     private let state = Mutex(State())
 
-    /// - Parameter required: returns the transactions that every server must get.
-    init(logger: Logger, required: @escaping @Sendable () -> GTIDSet) {
+    /// - Parameter log: returns this node's log as it is now.
+    init(logger: Logger, log: @escaping @Sendable () -> LogMoment) {
         self.logger = logger
-        self.required = required
+        self.log = log
     }
 
     private var watchers: [String: ServerPoller] { state.withLock { $0.watchers } }
@@ -54,7 +58,7 @@ package final class ServerMonitor: Sendable {
     /// Why a new login fails, for each server that is alive.
     package var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
 
-    /// Servers that have given no sign of life for three seconds. An error message from MySQL is a sign of life. An open port alone is not.
+    /// Servers that have given no sign of life for three seconds, or whose link flaps. An error message from MySQL is a sign of life. An open port alone is not.
     var silent: Set<String> { Set(watchers.filter { $0.value.isSilent }.keys) }
 
     /// How long ago each server gave its last sign of life, in seconds.
@@ -76,7 +80,7 @@ package final class ServerMonitor: Sendable {
                 if let known = state.watchers[server.name], known.isAt(server) {
                     watchers[server.name] = known
                 } else {
-                    watchers[server.name] = ServerPoller(of: server, isHurried: state.isHurried, logger: logger, required: required) {
+                    watchers[server.name] = ServerPoller(of: server, isHurried: state.isHurried, logger: logger, log: log) {
                         [weak self] in
                         self?.changed()
                     }

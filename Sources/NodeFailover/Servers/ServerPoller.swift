@@ -23,9 +23,16 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var complete: ServerMonitor.Answer?
         /// Why a new login or its questions fail.
         var failure: ClientError?
+        var outages = LinkOutages()
         var isAsked = false
         var isHurried: Bool
         var isStopped = false
+
+        /// Notes a sign of life.
+        mutating func see() {
+            (seenAt, isSeen) = (.now(), true)
+            outages.reached(at: seenAt)
+        }
     }
 
     /// A server is silent after this long without a sign of life. Older answers do not count.
@@ -42,7 +49,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     private let target: ServerTarget
     private let logger: Logger
-    private let required: @Sendable () -> GTIDSet
+    private let log: @Sendable () -> LogMoment
     private let onChange: @Sendable () -> Void
     private let monitor = Monitor()
     private var shared: Shared
@@ -58,14 +65,14 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// The last reason that was logged.
     private var problem: String?
 
-    /// - Parameter required: returns the transactions that every server must get.
+    /// - Parameter log: returns this node's log as it is now.
     init(
-        of target: ServerTarget, isHurried: Bool, logger: Logger, required: @escaping @Sendable () -> GTIDSet,
+        of target: ServerTarget, isHurried: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment,
         onChange: @escaping @Sendable () -> Void
     ) {
         self.target = target
         self.logger = logger
-        self.required = required
+        self.log = log
         self.onChange = onChange
         shared = Shared(isHurried: isHurried)
         login = ServerLogin(to: target)
@@ -78,8 +85,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// Whether the server's URL and password are still the same.
     func isAt(_ other: ServerTarget) -> Bool { target.url == other.url && target.password == other.password }
 
-    /// The last answer; nil if it is too old.
-    var answer: ServerMonitor.Answer? { monitor.locked { NIODeadline.now() - shared.answeredAt < Self.timeout ? shared.answer : nil } }
+    /// The last answer; nil if it is too old, or the link flaps.
+    var answer: ServerMonitor.Answer? {
+        monitor.locked { NIODeadline.now() - shared.answeredAt < Self.timeout && shared.outages.flappingSince == nil ? shared.answer : nil }
+    }
 
     /// The last answer, however old.
     var lastAnswer: ServerMonitor.Answer? { monitor.locked { shared.answer } }
@@ -87,12 +96,19 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// Why a new login fails at a server that is alive; nil if it works.
     var failure: ClientError? { isSilent ? nil : monitor.locked { shared.failure } }
 
-    var isSilent: Bool { monitor.locked { NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout) } }
+    var isSilent: Bool {
+        monitor.locked {
+            shared.outages.flappingSince != nil
+                || NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout)
+        }
+    }
 
     /// Seconds since the last sign of life, or a billion if there was none yet. Otherwise a node that has just started would look as if it had
-    /// reached the server recently.
+    /// reached the server recently. Signs over a link that flaps do not count.
     var quietSeconds: Double {
-        monitor.locked { shared.isSeen ? Double((NIODeadline.now() - shared.seenAt).nanoseconds) / 1e9 : 1e9 }
+        monitor.locked {
+            shared.isSeen ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.seenAt)).nanoseconds) / 1e9 : 1e9
+        }
     }
 
     func ask() {
@@ -146,7 +162,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         guard session != nil || login.isDue else { return (Self.interval, false) }
         let begin = NIODeadline.now()
         do throws(ClientError) {
-            let hasNews = take(try question(), askedAt: begin)
+            let (facts, hasTask) = try question()
+            let hasNews = take(facts, hasTask: hasTask, askedAt: begin)
             if problem != nil { logger.notice("the MySQL server \(target.name) answers again") }
             problem = nil
             return (session != nil && monitor.locked { shared.isHurried } ? Self.hurriedInterval : Self.interval, hasNews)
@@ -154,7 +171,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let wasConnected = session != nil
             session = nil
             let hasSign = monitor.locked {
-                if case .server = error.code { (shared.seenAt, shared.isSeen) = (.now(), true) }
+                if case .server = error.code { shared.see() }
+                if error.code == .unreachable { shared.outages.lost(at: .now()) }
                 (shared.connectedAt, shared.isLoggingIn) = (nil, !login.isDue)
                 if !wasConnected { shared.failure = shared.seenAt >= begin ? error : nil }
                 return shared.seenAt >= begin
@@ -163,12 +181,13 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 logger.warning("the MySQL server \(target.name) cannot be asked: \(error)")
             }
             problem = error.reason
-            return (hasSign ? Self.interval : Self.retryInterval, false)
+            return (hasSign && error.code != .unreachable ? Self.interval : Self.retryInterval, false)
         }
     }
 
-    private func question() throws(ClientError) -> ObservedServer {
+    private func question() throws(ClientError) -> (facts: ObservedServer, hasTask: Bool) {
         if case (let connection, var facts)? = session {
+            let hasTask = try TaskLock.isHeld(at: connection)
             let newer = monitor.locked { shared.complete.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
             if let newer, newer.facts.serverUUID == facts.serverUUID {
                 facts.adopt(newer.facts)
@@ -183,28 +202,32 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             // A leader has opened it. Without this, the next leader would open it again after a person has made it read-only.
             if !facts.isReadOnly { facts.hasSavedSwitch = false }
             session = (connection, facts)
-            return facts
+            return (facts, hasTask)
         }
-        let (connection, facts) = try login.connect { [weak self] in
+        let (connection, facts, hasTask) = try login.connect { [weak self] in
             guard let self else { return }
-            monitor.locked { (shared.isLoggingIn, shared.seenAt, shared.isSeen) = (true, .now(), true) }
+            monitor.locked {
+                shared.isLoggingIn = true
+                shared.see()
+            }
         }
         // The spare connection of a full server is for the work that frees the others: the dump, or the fence.
         if !facts.isFull { session = (connection, facts) }
         monitor.locked { (shared.connectedAt, shared.failure, shared.isLoggingIn) = (facts.isFull ? nil : .now(), nil, false) }
-        return facts
+        return (facts, hasTask)
     }
 
     /// - Returns: whether the answer differs from the last one.
-    private func take(_ facts: ObservedServer, askedAt: NIODeadline) -> Bool {
+    private func take(_ facts: ObservedServer, hasTask: Bool, askedAt: NIODeadline) -> Bool {
         var facts = facts
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
-        progress.take(facts, required: required(), at: .now())
+        progress.take(facts, log: log(), at: .now())
         return monitor.locked {
-            let last = shared.answer?.facts
-            shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress)
-            (shared.answeredAt, shared.seenAt, shared.isSeen) = (.now(), .now(), true)
-            return facts != last
+            let last = shared.answer
+            shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
+            shared.answeredAt = .now()
+            shared.see()
+            return facts != last?.facts || hasTask != last?.hasTask
         }
     }
 

@@ -10,14 +10,18 @@ import NodeUpstream
 package struct ServerProgress: Hashable, Sendable {
     /// The time for which something must last before it counts, in seconds.
     static let stuckSeconds: UInt64 = 5
+    /// Servers are asked once a second. After a longer pause, the answer before says nothing about the lag.
+    private static let maxPause = TimeAmount.milliseconds(1900)
 
-    /// For how long it has lacked a transaction of the log, in seconds. Its lag is at least that.
+    /// The age of the oldest transaction of the log that it lacks, in seconds. It is 0 if that was committed after the answer before.
     package private(set) var behindSeconds: UInt64 = 0
     /// For how long it has applied none of the transactions that it lacked first, in seconds.
     package private(set) var stalledSeconds: UInt64 = 0
     /// Transactions that it has left out, although it has applied later ones. If it got them now, they would overwrite newer rows.
     private(set) var gap = GTIDSet()
-    /// For how long a commit has been under way, in seconds.
+    /// For how long it has lacked transactions, and has had none to apply and received none from the same source, in seconds.
+    private(set) var starvedSeconds: UInt64 = 0
+    /// For how long a commit has been under way, while none has ended and neither the binary log nor the cluster's log has grown, in seconds.
     private(set) var commitSeconds: UInt64 = 0
     /// For how long a commit has waited for the server itself while no other one has ended, in seconds. A full or hanging disk looks like this,
     /// and so does the sync of a very large transaction. Time in which commits wait for an ACK or a lock, or the binary log grows, does not count.
@@ -25,6 +29,15 @@ package struct ServerProgress: Hashable, Sendable {
     /// For how long a global read lock has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
 
+    /// False if ``behindSeconds`` may be too low, because the node's log was old or could not be searched.
+    private var isBehindKnown = true
+    /// The log at the last answer; nil if that log was not current.
+    private var lastRequired: GTIDSet?
+    private var lastAnswerAt = NIODeadline.uptimeNanoseconds(0)
+    private var logIndex: UInt64 = 0
+    /// The channel as it has been since ``starvedSince``; nil if the server does not starve.
+    private var starvedChannel: ReplicationChannel?
+    private var starvedSince = NIODeadline.uptimeNanoseconds(0)
     /// What the log had when the server was last seen to have everything that it had before.
     private var goal = GTIDSet()
     private var goalSetAt = NIODeadline.uptimeNanoseconds(0)
@@ -43,10 +56,14 @@ package struct ServerProgress: Hashable, Sendable {
     package init() {}
 
     /// Takes in the next answer.
-    ///
-    /// - Parameter required: the transactions that every server must get.
-    mutating func take(_ facts: ObservedServer, required: GTIDSet, at now: NIODeadline) {
-        func seconds(since time: NIODeadline) -> UInt64 { UInt64(max(0, (now - time).nanoseconds) / 1_000_000_000) }
+    mutating func take(_ facts: ObservedServer, log: LogMoment, at now: NIODeadline) {
+        takeLag(facts, log, at: now)
+        takeCommits(facts, log, at: now)
+    }
+
+    private mutating func takeLag(_ facts: ObservedServer, _ log: LogMoment, at now: NIODeadline) {
+        func seconds(since time: NIODeadline) -> UInt64 { now.wholeSeconds(since: time) }
+        let required = log.required
         // In the meantime, a person may have accepted the loss of some transactions.
         var missing = goal.intersection(required).subtracting(facts.executed)
         if missing.isEmpty {
@@ -61,10 +78,26 @@ package struct ServerProgress: Hashable, Sendable {
         let hasLater = !facts.executed.intersection(required).isSubset(of: goal.union(required.committed(at: facts.serverUUID)))
         gap = stalledSeconds >= Self.stuckSeconds && isIdle && hasLater ? missing : gap.intersection(missing)
 
-        owned = owned.intersection(facts.owned)
-        if owned.isEmpty { (owned, ownedSince) = (facts.owned, now) }
-        commitSeconds = seconds(since: ownedSince)
+        let keepsUp = now - lastAnswerAt <= Self.maxPause && lastRequired?.isSubset(of: facts.executed) == true
+        let age = missing.isEmpty || keepsUp ? 0 : log.ageOfFirst(required.subtracting(facts.executed))
+        (behindSeconds, isBehindKnown) = (max(behindSeconds, age ?? 0), log.isCurrent && age != nil)
+        (lastRequired, lastAnswerAt) = (log.isCurrent ? required : nil, now)
+
+        let channel = missing.isEmpty || !facts.owned.isEmpty || facts.channel?.lagSeconds ?? 0 > 0 ? nil : facts.channel
+        if channel == nil || channel?.source != starvedChannel?.source || channel?.receivedPosition != starvedChannel?.receivedPosition {
+            (starvedChannel, starvedSince) = (channel, now)
+        }
+        starvedSeconds = seconds(since: starvedSince)
+    }
+
+    private mutating func takeCommits(_ facts: ObservedServer, _ log: LogMoment, at now: NIODeadline) {
+        func seconds(since time: NIODeadline) -> UInt64 { now.wholeSeconds(since: time) }
         let hasAdvanced = facts.executed != executed || facts.binlogBytes > binlogBytes
+        // A session that has set gtid_next owns its GTID long before it commits.
+        let committing = facts.isAwaitingACK || !facts.slowCommits.isEmpty ? facts.owned : GTIDSet()
+        owned = hasAdvanced || log.index != logIndex ? GTIDSet() : owned.intersection(committing)
+        if owned.isEmpty { (owned, ownedSince, logIndex) = (committing, now, log.index) }
+        commitSeconds = seconds(since: ownedSince)
         slowCommits = hasAdvanced ? [] : slowCommits.intersection(facts.slowCommits)
         if slowCommits.isEmpty {
             (slowCommits, slowSince, executed, binlogBytes) = (facts.slowCommits, now, facts.executed, facts.binlogBytes)
@@ -78,7 +111,7 @@ package struct ServerProgress: Hashable, Sendable {
     ///
     /// - Parameter log: every committed transaction.
     package func lagSeconds(of facts: ObservedServer, behind log: GTIDSet) -> UInt64? {
-        log.isSubset(of: facts.executed) ? 0 : facts.channel?.lagSeconds.map { max($0, behindSeconds) }
+        log.isSubset(of: facts.executed) ? 0 : isBehindKnown ? facts.channel?.lagSeconds.map { max($0, behindSeconds) } : nil
     }
 
     /// Whether ``diskSeconds`` is long enough to count.
@@ -90,4 +123,8 @@ package struct ServerProgress: Hashable, Sendable {
         if commitSeconds >= Self.stuckSeconds { return "a commit has not ended for \(commitSeconds) s" }
         return lockSeconds >= Self.stuckSeconds ? "a global read lock has been held for \(lockSeconds) s" : nil
     }
+}
+
+extension NIODeadline {
+    fileprivate func wholeSeconds(since time: NIODeadline) -> UInt64 { UInt64(Swift.max(0, (self - time).nanoseconds) / 1_000_000_000) }
 }

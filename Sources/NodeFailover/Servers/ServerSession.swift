@@ -3,7 +3,7 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// A connection to a server for one ``ServerTask``. Every statement has a deadline.
+/// A connection to a server for one ``ServerTask``. Every statement has a deadline. Statements that change the server need the ``TaskLock``.
 struct ServerSession {
     /// How long one task commits empty transactions, or waits for a replica. The server's next task continues.
     private static let timeout = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
@@ -39,6 +39,35 @@ struct ServerSession {
         }
     }
 
+    /// Logs in, and takes the ``TaskLock``. A session that holds it is ended.
+    ///
+    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false.
+    init(changing target: ServerTarget) throws(ServerTaskError) {
+        try self.init(at: target)
+        let end = ContinuousClock.now + Self.maxWait
+        var seconds = 0
+        while true {
+            let holder = try run(TaskLock.take(within: seconds)).text(row: 0, column: 0)
+            // The holder was there before this confirmation, so it does not belong to a later leader.
+            try target.confirm()
+            if holder == "0" { return }
+            guard .now < end else { throw ServerTaskError(reason: "the session \(holder ?? "") of an earlier task has not ended yet") }
+            if let holder { kill(holder) }
+            seconds = 1
+        }
+    }
+
+    /// Runs `body` in a session that holds the ``TaskLock``.
+    static func change(_ target: ServerTarget, _ body: (ServerSession) throws(ServerTaskError) -> Void) throws(ServerTaskError) {
+        let session = try ServerSession(changing: target)
+        try body(session)
+        // The server notices a closed connection only later, and the next answer would still show a holder.
+        _ = try? session.connection.query(TaskLock.release)
+    }
+
+    /// The session's number at the server.
+    var id: UInt32 { connection.connectionID }
+
     @discardableResult
     func run(_ sql: String) throws(ServerTaskError) -> ResultSet {
         do { return try connection.query(sql) } catch {
@@ -54,9 +83,6 @@ struct ServerSession {
             throw ServerTaskError(reason: "its \(variable) cannot be read: \(error)")
         }
     }
-
-    /// Ends another session of the same server, if it still exists.
-    func end(_ other: ServerSession) { kill("\(other.connection.connectionID)") }
 
     private func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
 
@@ -80,6 +106,14 @@ struct ServerSession {
         try run("SET GLOBAL offline_mode = OFF")
         // Use one statement. If the leader died between two, the server would look as if a person had made it read-only.
         try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = ON, GLOBAL read_only = OFF")
+    }
+
+    /// If this fails, MySQL may have set `read_only` already. A primary is opened again when the change is given up.
+    func makeReadOnly() throws(ServerTaskError) {
+        try run("SET SESSION lock_wait_timeout = 3")
+        do throws(ServerTaskError) { try run("SET GLOBAL super_read_only = ON") } catch {
+            throw ServerTaskError(reason: "a statement or a lock there lasts too long: \(error.reason)")
+        }
     }
 
     func restoreWaiting() throws(ServerTaskError) {
@@ -119,8 +153,23 @@ struct ServerSession {
         try secureStart()
     }
 
+    /// Ends the sessions that hold a backup lock or a global read lock, or wait for one.
+    ///
+    /// - Returns: their ids.
+    func endLocks() throws(ServerTaskError) -> [String] {
+        let holders = try run(
+            "SELECT DISTINCT t.processlist_id FROM performance_schema.metadata_locks l JOIN performance_schema.threads t ON t.thread_id = "
+                + "l.owner_thread_id WHERE l.object_type IN ('BACKUP LOCK', 'GLOBAL') AND l.lock_type = 'SHARED'")
+        let ids = holders.rows.indices.compactMap { holders.text(row: $0, column: 0) }
+        for id in ids { kill(id) }
+        return ids
+    }
+
+    /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former
+    /// primary replicates, ``fence(unreported:)`` ends all its sessions.
     func giveAway(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
         let end = ContinuousClock.now + time
+        let failure = "empty transactions cannot be committed"
         var batch = StatementBatch()
         for entry in gtids.entries {
             for range in entry.ranges {
@@ -130,21 +179,22 @@ struct ServerSession {
                     for sql in ["SET SESSION gtid_next = '\(gtid)'", "BEGIN", "COMMIT"] { batch.append(Array(sql.utf8).span.bytes) }
                     // Each commit waits for the cluster, so a full batch could take many seconds.
                     guard batch.isFull || number.isMultiple(of: 100) else { continue }
-                    try run(&batch)
+                    try run(&batch, failure: failure)
                     if ContinuousClock.now > end { return }
                 }
             }
         }
-        try run(&batch)
+        try run(&batch, failure: failure)
     }
 
-    private func run(_ batch: inout StatementBatch) throws(ServerTaskError) {
+    /// - Parameter failure: begins the reason of an error.
+    private func run(_ batch: inout StatementBatch, failure: String) throws(ServerTaskError) {
         var refusal: ErrorPacket?
         do throws(ClientError) {
             try connection.run(batch) { _, answer in if refusal == nil, case .refused(let packet) = answer { refusal = packet } }
-        } catch { throw ServerTaskError(reason: "empty transactions cannot be committed: \(error.reason)") }
+        } catch { throw ServerTaskError(reason: "\(failure): \(error.reason)") }
         batch.removeAll(keeping: 0)
-        if let refusal { throw ServerTaskError(reason: "empty transactions cannot be committed: \(refusal.message)") }
+        if let refusal { throw ServerTaskError(reason: "\(failure): \(refusal.message)") }
     }
 
     // MARK: - A former primary
@@ -208,11 +258,15 @@ struct ServerSession {
         try run("SET PERSIST \(name) = OFF")
     }
 
+    /// The statements are sent together. If this node stopped between them, the replica would look as if a person had stopped it.
     func receive(from address: HostPort) throws(ServerTaskError) {
-        try run("STOP REPLICA IO_THREAD")
-        try run("CHANGE REPLICATION SOURCE TO SOURCE_HOST = '\(address.host.replacing("'", with: "''"))', SOURCE_PORT = \(address.port)")
-        // Somebody may have stopped only the applier.
-        try run("START REPLICA")
+        let source = "SOURCE_HOST = '\(address.host.replacing("'", with: "''"))', SOURCE_PORT = \(address.port)"
+        var batch = StatementBatch()
+        // Somebody may have stopped only the applier, so both threads are started.
+        for sql in ["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"] {
+            batch.append(Array(sql.utf8).span.bytes)
+        }
+        try run(&batch, failure: "its source cannot be changed to \(address)")
     }
 
     /// - Parameter lost: transactions that the server committed itself and no longer has.
@@ -262,8 +316,13 @@ struct ServerSession {
     }
 }
 
-/// A name, or its last known address, may lead to another server than the one that was asked about its state.
 extension ServerTarget {
+    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``isCurrent`` is false.
+    func confirm() throws(ServerTaskError) {
+        guard isCurrent() else { throw ServerTaskError(reason: "the leader or the primary has changed in the meantime", isOutdated: true) }
+    }
+
+    /// A name, or its last known address, may lead to another server than the one that was asked about its state.
     func checkIdentity(of connection: MySQLConnection) throws(ClientError) {
         let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
         try checkIdentity(found, at: connection.endpoint)

@@ -3,4 +3,6 @@ struct ServerTaskError: Error, Hashable, Sendable {
     var reason: String
     /// Whether trying again is useless before a person has done something.
     var needsPerson = false
+    /// Whether the leader or the epoch has changed since the task was decided. That is not a fault of the server.
+    var isOutdated = false
 }

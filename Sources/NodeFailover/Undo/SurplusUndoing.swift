@@ -67,8 +67,8 @@ struct SurplusUndoing {
         if !written.isEmpty { target.tools.logger.warning("\(target.name): somebody wrote there during the undoing: \(written)") }
     }
 
-    /// A new session. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
-    private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(at: target) }
+    /// A new session, which ends the one before. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
+    private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(changing: target) }
 
     /// Checks that nothing in the binary log forbids the undoing of some transactions.
     ///
@@ -103,7 +103,7 @@ struct SurplusUndoing {
                 return RewindRefusal(.privilege, statement)
             }
             try UndoProgress(session: session).store(part)
-            if let refusal = try rewind(copy) { return refusal }
+            if let refusal = try rewind(copy, during: session) { return refusal }
             let next = try connect()
             try next.run("SET SESSION sql_log_bin = OFF, transaction_read_only = OFF")
             // No binary log has the undoing. If the machine failed, the rows could come back after the log has noted that they are gone.
@@ -131,9 +131,10 @@ struct SurplusUndoing {
 
     // MARK: - flashback
 
+    /// - Parameter session: holds the ``TaskLock``. If the next leader has ended it, `flashback` does not begin.
     /// - Returns: nil if everything is undone.
     /// - Throws: if another attempt may succeed.
-    private func rewind(_ copy: SurplusCopy) throws(ServerTaskError) -> RewindRefusal? {
+    private func rewind(_ copy: SurplusCopy, during session: ServerSession) throws(ServerTaskError) -> RewindRefusal? {
         var url = target.url
         url.path = ""
         // Each run replaces the file. It lists what cannot be undone. `flashback` limits the number of these lines.
@@ -145,8 +146,7 @@ struct SurplusUndoing {
             path: Program.ownFolder + "flashback",
             arguments: [
                 "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.folder, "--log-level", "error",
-                "--gtid",
-                "\(copy.gtids)",
+                "--while-session", "\(session.id)", "--gtid", "\(copy.gtids)",
             ] + identity + copy.files,
             environment: ["MYSQL_PWD": target.password.withBytes { String(decoding: $0, as: UTF8.self) }],
             maxOutputBytes: Self.maxOutputBytes)

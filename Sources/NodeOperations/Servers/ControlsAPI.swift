@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import HTTPTypes
 import LogFormat
 import NodeAdmin
 import NodeBase
@@ -16,6 +17,7 @@ struct ControlsAPI: ControlsBackend {
     func failoverSettingsAnswer() -> FailoverSettingsAnswer { FailoverSettingsAnswer(committed.snapshot.state.settings.failover.policy) }
 
     func setFailoverSettings(_ change: FailoverSettingsChange) async throws(AdminError) -> FailoverSettingsAnswer {
+        if change.crossZones == false { _ = await proposer.waitForLevel(.six) }
         try await proposer.change { try $0.failover.apply(change) }
         return failoverSettingsAnswer()
     }
@@ -54,7 +56,8 @@ extension FailoverSettings {
     /// - Parameters:
     ///   - now: seconds since 1970.
     ///   - completeEpoch: see ``Maintenance/epoch``.
-    /// - Throws: 400 if the duration or the reason cannot be used, 404 for an unknown server, 409 if no server is registered.
+    /// - Throws: 400 if the duration or the reason cannot be used, 404 for an unknown server, 409 if no server is registered, or if it would
+    ///   shorten the maintenance of another person.
     mutating func begin(_ request: MaintenanceRequest, at now: UInt64, by author: String, completeEpoch: UInt64) throws(AdminError) {
         let seconds = try Self.check(
             request.duration.seconds, "duration", in: 1...Maintenance.maxSeconds, unit: " seconds, which is 7 days")
@@ -64,13 +67,22 @@ extension FailoverSettings {
         guard primary != nil else { throw .noServers }
         if let name = request.server, self[name] == nil { throw .unknownServer(name) }
         let server = request.server ?? ""
+        if let present = maintenance(of: server, at: now), present.until > now + seconds, present.author != Self.word(author) {
+            throw AdminError(
+                .conflict, code: "maintenance_exists",
+                message:
+                    "\(present.subject) is in maintenance until \(UnixTime.text(present.until)) by \(present.author): \(present.reason)",
+                hint: "To shorten the maintenance of another person, end it first with kingbus-ctl maintenance off.")
+        }
         // Another end must not let Kingbus open a primary that has restarted in the meantime.
         let epoch = maintenance(of: server, at: now)?.epoch ?? completeEpoch
         begin(
             Maintenance(
                 server: server, since: now, until: now + seconds, reason: request.reason.onOneLine,
-                author: LineLogHandler.onOneLine(author, upTo: HistoryEvent.maxWordBytes), epoch: epoch))
+                author: Self.word(author), epoch: epoch))
     }
+
+    private static func word(_ author: String) -> String { LineLogHandler.onOneLine(author, upTo: HistoryEvent.maxWordBytes) }
 
     private static func check(_ value: UInt64, _ key: String, in range: ClosedRange<UInt64>, unit: String) throws(AdminError) -> UInt64 {
         guard range.contains(value) else { throw .badRequest("\"\(key)\" must be from \(range.lowerBound) to \(range.upperBound)\(unit)") }

@@ -36,13 +36,13 @@ struct ServerAdmission: Sendable {
         _ addition: ServerAddition, to settings: ClusterSettings, clusterUUID: String, sourceUUID: String, sealer: Sealer
     ) throws(AdminError) {
         let name = addition.name
-        guard (1...FailoverSettings.maxNameBytes).contains(name.utf8.count), name.utf8.allSatisfy(Self.isAllowed), name.first != "." else {
+        guard !name.isEmpty, RegisteredServer.isName(name), name.first != "." else {
             throw .badRequest(
                 "a server's name must have 1 to \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ ."
                     + " The first one must not be a dot.")
         }
-        if let zone = addition.zone, zone.utf8.count > FailoverSettings.maxNameBytes || !zone.utf8.allSatisfy(Self.isAllowed) {
-            throw .badRequest("a zone must have at most \(FailoverSettings.maxNameBytes) characters: letters, digits, and any of - _ .")
+        guard addition.zone.map(RegisteredServer.isName) != false else {
+            throw .badRequest("a zone must have \(RegisteredServer.nameRule)")
         }
         let url: MySQLURL
         do throws(CodecError) { url = try MySQLURL(ofServer: addition.url) } catch {
@@ -72,16 +72,6 @@ struct ServerAdmission: Sendable {
         server.zone = addition.zone ?? known?.zone ?? ""
         self.clusterUUID = clusterUUID
         self.sourceUUID = sourceUUID
-    }
-
-    /// Names are parts of paths, also in the settings of load balancers.
-    private static func isAllowed(_ byte: UInt8) -> Bool {
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"),
-            UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "."):
-            true
-        default: false
-        }
     }
 
     // MARK: - Refusals
@@ -196,18 +186,24 @@ struct ServerAdmission: Sendable {
             throw AdminError(error)
         }
         try Self.checkVersion(connection.serverVersion)
-        do throws(ClientError) { facts = try ObservedServer(of: connection) } catch { throw AdminError(error) }
+        do throws(ClientError) {
+            facts = try ObservedServer(of: connection)
+            // If this node is paused, the server ends the session before another node can register it and make it the primary.
+            try connection.query("SET SESSION wait_timeout = 5")
+        } catch { throw AdminError(error) }
         try validate(facts)
         do throws(ClientError) {
             // Without it, clients could write there after a crash, although another server is the primary by then. Saving it again would hide from
             // Kingbus what a former primary's error log has.
             if !facts.startsReadOnly { for statement in Requirement.readOnlyStart { try connection.query(statement) } }
             // A replica applies nothing while it waits for ACKs. The next statement would wait, too.
-            if facts.isReplicating, facts.waitsForACK {
-                try connection.query("SET PERSIST \(facts.name(of: Requirement.semiSyncSwitch)) = OFF")
-            }
+            // The leader's tasks do this for a registered server, which may be the primary by now.
+            let semiSync = facts.name(of: Requirement.semiSyncSwitch)
+            if facts.isReplicating, facts.waitsForACK, known == nil { try connection.query("SET PERSIST \(semiSync) = OFF") }
             // If a client wrote to a replica, only this replica would have the transaction. It could not become the primary any more.
-            if facts.isReplicating { try connection.query("SET GLOBAL super_read_only = ON") }
+            // If it has become the primary since its answer, its commits wait for ACKs, and it stays as it is.
+            let value = facts[semiSync] == nil ? "ON" : "IF(@@GLOBAL.\(semiSync), @@GLOBAL.super_read_only, 1)"
+            if facts.isReplicating { try connection.query("SET GLOBAL super_read_only = \(value)") }
         } catch { throw AdminError(error) }
         return facts
     }

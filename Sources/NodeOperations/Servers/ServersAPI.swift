@@ -84,6 +84,14 @@ struct ServersAPI: ServersBackend {
     func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer {
         guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
         if server.standing == .held {
+            // The attempt would only take the server away from its readers.
+            if server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
+                throw AdminError(
+                    .conflict, code: "not_undoable",
+                    message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
+                    hint: "Give it a new copy of another server's data, and try again. If the changes may stay only there, run "
+                        + "kingbus-ctl servers errant \(name) --cover --force.")
+            }
             try await proposer.commitStep(of: failover) { settings in
                 // The reason stays: it is what the person has accepted.
                 settings.failover[name]?.standing == .held

@@ -94,6 +94,22 @@ package struct CutSearch: Sendable {
         return try cut(in: segment, mark: mark) { $0.gtid == gtid }
     }
 
+    /// The commit time of the first of some transactions in the node's own log, in microseconds since 1970; nil if it has none of them. If some
+    /// are purged, it is the time of the log's first transaction.
+    ///
+    /// - Throws: ``LogError`` if a segment cannot be read or is damaged; ``Interruption``.
+    package func time(ofFirstOf gtids: GTIDSet) throws -> UInt64? {
+        let first = segments.lastIndex { $0.startState.executed.intersection(gtids).isEmpty }
+        for segment in segments.dropFirst(first ?? 0) {
+            let indexed = try open(segment)
+            for (number, mark) in indexed.index.marks.enumerated() where first == nil || !mark.gtids.intersection(gtids).isEmpty {
+                let cut = try cut(in: indexed, mark: number) { first == nil || gtids.contains($0.gtid) }
+                if let time = cut?.transaction?.time { return time }
+            }
+        }
+        return nil
+    }
+
     /// The last transaction before a cut of this search; nil if there is none, or if it is purged.
     ///
     /// - Throws: as ``cut(at:after:)``.

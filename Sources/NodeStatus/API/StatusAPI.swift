@@ -36,6 +36,7 @@ package struct StatusAPI: StatusBackend {
             alerts: observer.allAlerts(view), members: view.members,
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
         answer.maintenance = state.settings.failover.maintenanceStatuses(at: UnixTime.now.seconds)
+        answer.warnings = view.zoneWarning(serverZones: state.settings.failover.servers.map(\.zone)).map { [$0] }
         answer.goneReplicas = sampler.goneReplicas(view, state)
         answer.archive = observer.archiveOverview(view)?.answer
         return answer

@@ -8,7 +8,7 @@ import NodePeers
 import Raft
 
 /// The cluster as one node sees it, from its own state and the other members' reports.
-package struct ClusterView: PrimaryWitnesses, Sendable {
+package struct ClusterView: Sendable {
     /// The report that this node would send now.
     var own: ClusterReport
     package var membership: Membership
@@ -20,6 +20,8 @@ package struct ClusterView: PrimaryWitnesses, Sendable {
     /// Members that refuse this node's connections, and why.
     var refusals: [(name: String, code: String, message: String)]
     var now: NIODeadline
+    /// Members to which this node has had no connection for some seconds. Their reports may still arrive.
+    var unreached: Set<MemberID> = []
 
     // MARK: - Members
 
@@ -27,16 +29,18 @@ package struct ClusterView: PrimaryWitnesses, Sendable {
         let matches = leaderReport?.matches ?? [:]
         return membership.members.map { member in
             let report = report(of: member)
-            return MemberStatus(
+            var status = MemberStatus(
                 name: member.name, role: role(of: member), reachable: isReachable(member), matchIndex: matches[member.name],
                 appliedIndex: report?.appliedIndex, peer: report?.peer ?? member.peerAddress, mysql: report?.mysql ?? member.mysqlAddress,
                 admin: report?.admin ?? member.adminAddress, diskFreeBytes: report?.diskFreeBytes, version: report?.version,
                 featureLevel: report.map { $0.featureLevel ?? FeatureLevel.one.rawValue }, silentSeconds: silentSeconds(member),
                 diskStalledSeconds: report?.diskStalledSeconds)
+            status.zone = report?.zone
+            return status
         }
     }
 
-    private func silentSeconds(_ member: Member) -> Double? {
+    func silentSeconds(_ member: Member) -> Double? {
         isSelf(member) ? 0 : heard[memberID(member)].map { Double((now - $0.at).nanoseconds / 1_000_000) / 1000 }
     }
 
@@ -57,10 +61,10 @@ package struct ClusterView: PrimaryWitnesses, Sendable {
         isReachable(member) && report(of: member)?.alerts.contains { $0.has(.segmentDamaged) } == false
     }
 
-    private func isSelf(_ member: Member) -> Bool { member.name == own.name && member.incarnation == own.incarnation }
+    func isSelf(_ member: Member) -> Bool { member.name == own.name && member.incarnation == own.incarnation }
 
     /// The last report, even if it is old: the member's addresses and its last entry are still useful.
-    private func report(of member: Member) -> ClusterReport? { isSelf(member) ? own : heard[memberID(member)]?.report }
+    func report(of member: Member) -> ClusterReport? { isSelf(member) ? own : heard[memberID(member)]?.report }
 
     private func role(of member: Member) -> MemberStatus.Role {
         if member.name == leader { return .leader }
@@ -72,7 +76,7 @@ package struct ClusterView: PrimaryWitnesses, Sendable {
     // MARK: - The leader's report
 
     /// Nil if there is no leader, or it has not reported yet that it leads.
-    private var leaderReport: ClusterReport? {
+    var leaderReport: ClusterReport? {
         guard let leader, let member = membership.members.first(where: { $0.name == leader }), isReachable(member),
             let report = report(of: member), report.role == .leader
         else { return nil }
@@ -108,100 +112,9 @@ package struct ClusterView: PrimaryWitnesses, Sendable {
         return !full.isEmpty && 2 * (voters.count - full.count) <= membership.members.count { $0.role != .learner }
     }
 
-    // MARK: - The registered MySQL servers
-
-    /// Whether a majority of the voters gets no sign of life from a server, and no voter that can be reached gets one.
-    ///
-    /// A member that cannot decrypt the server's password does not count. If this node is such a member, the answer is no: as the leader, it would
-    /// not know whether commits can be lost.
-    package func isSilent(_ server: String) -> Bool {
-        let voters = membership.members.filter { $0.role != .learner }
-        let reports = voters.filter(isReachable).map(report).filter { $0?.cannotAsk(server) != true }
-        return !own.cannotAsk(server) && 2 * reports.count > voters.count
-            && reports.allSatisfy { $0?.failover?.silent.contains(server) == true }
-    }
-
-    /// The time since a server's last sign of life to any voter, in seconds. The old report of a voter that cannot be reached counts, too.
-    package func quietSeconds(of server: String) -> Double {
-        membership.members.filter { $0.role != .learner }.compactMap { member in
-            report(of: member)?.failover?.quietSeconds?[server].map { $0 + (silentSeconds(member) ?? 0) }
-        }.min() ?? 0
-    }
-
-    /// What the members have last seen at the primary, the newest answer first.
-    private func sightings(of primary: String) -> [FailoverReport.Primary] {
-        membership.members.compactMap { member in
-            guard var seen = report(of: member)?.failover?.primary, seen.name == primary else { return nil }
-            seen.ageSeconds += silentSeconds(member) ?? 0
-            seen.isWritable = seen.isWritable && isReachable(member)
-            return seen
-        }.sorted { $0.ageSeconds < $1.ageSeconds }
-    }
-
-    /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
-    ///
-    /// - Parameter log: every committed transaction.
-    package func lossRisk(about primary: String, log: GTIDSet) -> String? {
-        guard let seen = sightings(of: primary).first else { return "it has not answered any node since the nodes started" }
-        // While commits wait for the cluster, the server executes no transaction before the log has it.
-        let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
-        return seen.lossRisk ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
-    }
-
-    /// Whether a member has just seen that clients can commit at the primary.
-    package func isWritable(_ primary: String) -> Bool { sightings(of: primary).contains(where: \.isWritable) }
-
-    /// The members that get a sign of life from a server.
-    func members(reaching server: String) -> [String] {
-        membership.members.filter { member in
-            guard isReachable(member), let report = report(of: member), let failover = report.failover else { return false }
-            return !failover.silent.contains(server) && !report.cannotAsk(server)
-        }.map(\.name)
-    }
-
-    /// The largest difference, in seconds, between the last signs of life that two nodes get from a server that dies. Each node asks once a second.
-    private static let maxSignDifference = 1.5
-
-    /// Other voters that have got a sign of life from a server after this node's last one. Those that could pull from it at once come first.
-    package func voters(reaching server: String) -> [Member] {
-        guard let own = own.failover?.quietSeconds?[server] else { return [] }
-        let voters = membership.members.filter { member in
-            guard member.role == .voter, !isSelf(member), isSound(member), let heard = heard[memberID(member)],
-                !heard.report.needs.isDiskLow, let failover = heard.report.failover, !failover.silent.contains(server),
-                let quiet = failover.quietSeconds?[server]
-            else { return false }
-            return quiet + Double((now - heard.at).nanoseconds) / 1e9 < own - Self.maxSignDifference
-        }
-        return voters.filter { report(of: $0)?.canPull == true } + voters.filter { report(of: $0)?.canPull != true }
-    }
-
-    /// What the leader reports about the change of the primary.
-    var failover: FailoverReport { leaderReport?.failover ?? FailoverReport() }
-
-    // MARK: - The preferred leader
-
-    /// Other voters that could pull from a semi-synchronous primary at once.
-    package var pullers: [Member] {
-        membership.members.filter { $0.role == .voter && !isSelf($0) && isSound($0) && report(of: $0)?.canPull == true }
-    }
-
-    /// The voter with the highest priority, if that is higher than this node's own. It should lead instead of this node.
-    ///
-    /// While clients of a semi-synchronous primary wait for the cluster, a member that cannot pull is left out. So is one that does not reach a
-    /// registered server which this node reaches. Otherwise they would get leadership back again and again.
-    package var preferredLeader: Member? {
-        let better = membership.members.filter { member in
-            guard member.role == .voter, !isSelf(member), isReachable(member) else { return false }
-            guard !own.upstream.semiSync || report(of: member)?.canPull == true else { return false }
-            guard Set(report(of: member)?.failover?.silent ?? []).isSubset(of: own.failover?.silent ?? []) else { return false }
-            return (report(of: member)?.priority ?? 0) > own.priority
-        }
-        return better.max { (report(of: $0)?.priority ?? 0) < (report(of: $1)?.priority ?? 0) }
-    }
-
     // MARK: - Alerts
 
-    package var alerts: [AlertAnswer] { leaderAlerts + membership.members.flatMap(alerts(of:)) + refusalAlerts + secretAlerts }
+    package var alerts: [AlertAnswer] { leaderAlerts + membership.members.flatMap(alerts(of:)) + linkAlerts + refusalAlerts + secretAlerts }
 
     private var leaderAlerts: [AlertAnswer] {
         guard leader == nil else { return [] }
@@ -242,6 +155,22 @@ package struct ClusterView: PrimaryWitnesses, Sendable {
         }
         let alerts = report(of: member)?.alerts ?? []
         return alerts.map { AlertAnswer(code: $0.code, message: "\(member.name): \($0.message)", hint: $0.hint) }
+    }
+
+    /// Two other members that do not hear each other. If the leader fails, they cannot elect the next one.
+    private var linkAlerts: [AlertAnswer] {
+        // The others need a moment to notice a member that has just come or gone.
+        let steady = membership.members.filter { member in
+            guard !isSelf(member), let heard = heard[memberID(member)] else { return false }
+            return now - heard.at < .milliseconds(1500) && heard.since.map { now - $0 > ClusterReports.maxSilence * 2 } != false
+        }
+        return steady.flatMap { member in
+            steady.filter { report(of: member)?.unheard?.contains($0.name) == true }.map { other in
+                AlertAnswer(
+                    code: .memberLink, message: "member \(member.name) gets no reports from \(other.name), although both run",
+                    hint: "Check that \(other.name) can connect to \(member.peerAddress), and read the logs of both.")
+            }
+        }
     }
 
     private var refusalAlerts: [AlertAnswer] {

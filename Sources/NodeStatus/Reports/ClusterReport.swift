@@ -56,6 +56,10 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var diskMinimumBytes: UInt64?
     /// Nil if the node knows no archive.
     var archive: ReportedArchive?
+    /// `--zone`; nil if it is not set.
+    var zone: String?
+    /// The members from which the node gets no reports. Releases before 0.6.0 do not report them.
+    var unheard: [String]?
 
     /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
     func cannotAsk(_ server: String) -> Bool {

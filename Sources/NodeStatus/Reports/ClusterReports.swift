@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import NIOCore
 import NodeBase
 import NodeConsensus
@@ -17,28 +18,56 @@ package final class ClusterReports: Sendable {
         package var at: NIODeadline
         /// Whether the process that sent the report still runs, as far as is known: its connections have not been closed since.
         var isConnected = true
+        /// Since when its reports have come without a pause; nil for a long time.
+        var since: NIODeadline?
+        /// When it sent the last earlier report whose entries this node had applied by the next one.
+        var matchedAt: NIODeadline?
 
         func isFresh(_ now: NIODeadline) -> Bool { now - at <= ClusterReports.maxSilence }
+
+        /// The last time at which the member had no entry after `applied`; nil if none is known.
+        fileprivate func lastMatch(with applied: UInt64) -> NIODeadline? { report.appliedIndex <= applied ? at : matchedAt }
     }
 
     private let reports = Mutex<[MemberID: Heard]>([:])
 
+    package init() {}
+
     /// Stores a member's report. Bytes that are not a report, or are another member's, are ignored.
     ///
+    /// - Parameter applied: the last entry that this node has applied.
     /// - Returns: the report, if it was stored.
     @discardableResult
-    package func take(_ bytes: [UInt8], from member: MemberID, at now: NIODeadline = .now()) -> ClusterReport? {
+    package func take(_ bytes: [UInt8], from member: MemberID, applied: UInt64 = 0, at now: NIODeadline = .now()) -> ClusterReport? {
         guard let report = ClusterReport(decoding: bytes), MemberID(name: report.name, incarnation: report.incarnation) == member else {
             return nil
         }
         reports.withLock { reports in
             reports = reports.filter { now - $0.value.at <= Self.maxAge }
-            reports[member] = Heard(report: report, at: now)
+            let last = reports[member]
+            reports[member] = Heard(
+                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, matchedAt: last?.lastMatch(with: applied))
         }
         return report
     }
 
     package var all: [MemberID: Heard] { reports.withLock { $0 } }
+
+    /// The time since a node's log last had all that a majority of the voters had, in seconds. A change of the primary needs a majority, so the node
+    /// knows of each one before that.
+    ///
+    /// - Parameter hasLeader: a node that has just started has no reports yet. It counts as current if it knows a leader.
+    package func ageSeconds(at node: MemberID, in membership: Membership, applied: UInt64, hasLeader: Bool, now: NIODeadline = .now())
+        -> Double
+    {
+        let reports = all
+        let ages = membership.members.filter { $0.role != .learner }.map { member -> Double in
+            guard memberID(member) != node else { return 0 }
+            guard let heard = reports[memberID(member)] else { return hasLeader && reports.isEmpty ? 0 : .infinity }
+            return heard.lastMatch(with: applied).map { Double((now - $0).nanoseconds) / 1e9 } ?? .infinity
+        }
+        return ages.isEmpty ? 0 : ages.sorted()[ages.count / 2]
+    }
 
     /// The median of the clocks of this node and the reachable members, in seconds since 1970. With one wrong clock, the leader would purge too
     /// much, which cannot be undone.

@@ -11,14 +11,14 @@ extension ServerOverview {
     private static let hookAlertSeconds: UInt64 = 3600
 
     /// What to do about a primary whose commits wait for its disk.
-    func stuckHint(_ name: String) -> String {
+    var stuckHint: String {
         let check = "If this is not one very large transaction, check whether its disk is full or hangs"
         guard let limit = settings.policy.stuckSeconds else {
             return "\(check), or leave it with kingbus-ctl failover --force. "
                 + "With kingbus-ctl failover settings --stuck-after, Kingbus does that by itself."
         }
         let reason =
-            decision.reasonNotToReplace ?? (decision.candidates(besides: [name]).isEmpty ? "no other server can become the primary" : nil)
+            decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
         return reason.map { "\(check). Kingbus does not replace it: \($0)." } ?? "Kingbus replaces it when this has lasted \(limit) s."
     }
 

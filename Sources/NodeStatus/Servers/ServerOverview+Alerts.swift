@@ -25,8 +25,10 @@ extension ServerOverview {
     }
 
     func alerts(about server: RegisteredServer) -> [AlertAnswer] {
-        guard view.maintenance(of: server.name) == nil else { return alertsInMaintenance(about: server).compactMap(\.self) }
-        var alerts = [held(server), login(server)]
+        guard view.maintenance(of: server.name) == nil else {
+            return (alertsInMaintenance(about: server) + [isolated(server)]).compactMap(\.self)
+        }
+        var alerts = [held(server), login(server), isolated(server)]
         guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
         alerts +=
@@ -63,9 +65,11 @@ extension ServerOverview {
     }
 
     private func gone(_ server: RegisteredServer) -> AlertAnswer {
-        let reason =
-            decision.reasonNotToReplace
-            ?? (decision.candidates(besides: [server.name]).isEmpty ? "no other server can become the primary" : nil)
+        // Only the leader's own answers count for its choice.
+        let (waitsFor, isLeader) = (cluster.failover.waitsFor, cluster.leader == cluster.own.name)
+        let leaders =
+            isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") waits for \(waitsFor)"
+        let reason = decision.reasonNotToReplace ?? leaders ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
         let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
         return AlertAnswer(
             code: .primaryGone,
@@ -73,6 +77,25 @@ extension ServerOverview {
                 + (reason.map { "not replaced as the primary: \($0)" }
                     ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
             hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover.")
+    }
+
+    /// Why no server would be chosen without a person, as a clause.
+    static func noCandidate(_ decision: FailoverDecision) -> String {
+        decision.candidates(besides: decision.primaryName).isEmpty
+            ? "no other server can become the primary" : "no other server in its zone can become the primary"
+    }
+
+    /// A primary that is not replaced because some node still reaches it. Most clients may not.
+    private func isolated(_ server: RegisteredServer) -> AlertAnswer? {
+        let name = server.name
+        guard isPrimary(server), !view.isPrimarySilent, cluster.isSilentForMost(name), cluster.quietSeconds(of: name) < 2 else {
+            return nil
+        }
+        return AlertAnswer(
+            code: .primaryIsolated,
+            message:
+                "\(name) is the primary, and answers only \(cluster.members(reaching: name).joined(separator: ", ")), so it is not replaced",
+            hint: "Check the network and the firewall of its machine. If clients do not reach it, run kingbus-ctl failover.")
     }
 
     /// Why clients cannot commit at the primary.
@@ -90,7 +113,10 @@ extension ServerOverview {
                 code: .primaryClosed,
                 message:
                     "\(name) is the primary, and not open for writes\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
-                hint: "")
+                hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
+                    let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
+                    return facts.isYetToBeOpened ? "Kingbus opens it after the maintenance. End that with \(command)." : nil
+                } ?? "")
         }
         // A person has done this, so Kingbus does not change it.
         if facts.isReadOnly || facts.isOffline {
@@ -102,7 +128,7 @@ extension ServerOverview {
         guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
         let hint =
             view.progress[name]?.waitsForDisk == true
-            ? stuckHint(name)
+            ? stuckHint
             : cluster.leader == nil || cluster.upstream.state != .running
                 ? "Commits wait until a majority of the nodes runs, and the leader reads from it."
                 : facts.isLocked
@@ -140,10 +166,11 @@ extension ServerOverview {
         }
         let others = settings.servers.filter { $0.name != primary.name }
         guard settings.isAutomatic || others.contains(where: { $0.priority > 0 }),
-            !decision.candidates(besides: [primary.name]).contains(where: decision.isNear)
+            !(settings.isAutomatic ? decision.automaticCandidates : decision.candidates(besides: [primary.name])).contains(
+                where: decision.isNear)
         else { return nil }
         let reasons = others.map {
-            "\($0.name): \(decision.reasonNotToChoose($0) ?? "it is more than \(FailoverDecision.nearSeconds) s behind")"
+            "\($0.name): \(decision.reasonNotToChoose($0) ?? decision.zoneToStayIn($0) ?? "it is more than \(FailoverDecision.nearSeconds) s behind")"
         }
         return AlertAnswer(
             code: .noCandidate,

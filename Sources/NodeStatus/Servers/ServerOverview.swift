@@ -96,6 +96,11 @@ package struct ServerOverview: Sendable {
                 .conflict, code: "change_in_progress", message: "the primary is being replaced already",
                 hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
         }
+        if let rival = rival(of: request) {
+            throw AdminError(
+                .conflict, code: "change_in_progress", message: "the primary is being replaced with \(rival) already",
+                hint: "kingbus-ctl history shows who has asked for that. Try again when it has ended.")
+        }
         if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.facts[primary.server] == nil,
             view.maintenance(of: primary.server) == nil || view.facts[primary.server] == nil,
             loginFailures[primary.server] != nil || view.facts[primary.server] != nil
@@ -128,18 +133,26 @@ package struct ServerOverview: Sendable {
     }
 
     func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
+        let decision = decision
         if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
+        guard let primary = settings.openPrimary else { return nil }
         // If the primary is lost, its clients wait anyway.
-        guard !isForced, let primary = settings.primary, view.facts[primary.server] != nil else { return nil }
-        // The server would never get the missing transactions, and writers would wait for it.
-        if let channel = view.facts[server.name]?.channel, !channel.isReceiving {
-            return "it does not receive transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)")
-        }
-        guard view.facts[server.name]?.isLocked != true else { return "it has a global read lock" }
-        guard
-            let lag = lagSeconds(of: server.name, behind: view.log), lag > Self.maxLag
-        else { return nil }
+        guard !isForced, view.facts[primary.name] != nil else { return decision.obstacleToOpening(server.name) }
+        if let reason = decision.reasonNotToSwitch(to: server) { return reason }
+        guard let lag = lagSeconds(of: server.name, behind: view.log), lag > Self.maxLag else { return nil }
         return "it is \(lag) s behind"
+    }
+
+    /// The server to which another request leads, if that goes on without a fault. Naming another one would have no effect then.
+    private func rival(of request: FailoverRequest) -> String? {
+        guard let primary = settings.primary else { return nil }
+        if primary.step == .leaving { return request.force == true ? nil : primary.target.isEmpty ? "the best server" : primary.target }
+        guard primary.step == .chosen, let name = request.to, name != primary.server, !decision.isPromotedByHand(name),
+            cluster.failover.problems[primary.server] == nil, let chosen = settings[primary.server],
+            decision.reasonNotToChoose(chosen) == nil,
+            view.facts[chosen.name].map({ view.required.isSubset(of: $0.executed) }) == true
+        else { return nil }
+        return chosen.name
     }
 }
 

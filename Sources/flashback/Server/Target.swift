@@ -81,6 +81,14 @@ final class Target {
         }
     }
 
+    /// - Throws: if the server has no session with this id, or is ending it.
+    func checkSession(_ id: UInt64) throws(ToolError) {
+        guard try query("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = \(id) AND COMMAND <> 'Killed'").rows.isEmpty else {
+            return
+        }
+        throw ToolError(.unreachable, file: connection.endpoint, "the session \(id), which has started the undoing, has ended")
+    }
+
     /// The zone if the server knows it, or the server's default.
     private func checked(_ writerZone: WriterZone?) throws(ToolError) -> WriterZone {
         if let writerZone {

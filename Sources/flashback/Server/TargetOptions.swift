@@ -39,6 +39,10 @@ struct TargetOptions: ParsableArguments {
     @Option(help: ArgumentHelp("With --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
     var targetUuid: String?
 
+    /// For a node. It may have been paused, so that the next leader has ended its session and made the server the primary again.
+    @Option(help: ArgumentHelp("With --rewind: refuse to begin if this session of the server has ended.", visibility: .private))
+    var whileSession: UInt64?
+
     /// The server's URL.
     var url: String? { apply ?? verify }
 

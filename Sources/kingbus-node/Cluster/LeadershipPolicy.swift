@@ -10,8 +10,8 @@ import NodeUpstream
 import Raft
 import Synchronization
 
-/// Decides when this node gives up leadership by itself: for a member with a higher priority, because it cannot read from the primary, or
-/// because its log is damaged.
+/// Decides when this node gives up leadership by itself: for a member that is better placed, because it cannot read from the primary or reach
+/// the next one, or because its log is damaged.
 final class LeadershipPolicy: Sendable {
     /// The pause between two attempts to transfer leadership because of damage. If the other member cannot be elected, proposals are refused for an
     /// election timeout without any use.
@@ -42,28 +42,32 @@ final class LeadershipPolicy: Sendable {
         self.logger = logger
     }
 
-    /// Transfers leadership to the voter with the highest `--leader-priority`, once its log is complete.
+    /// Transfers leadership to ``ClusterView/preferredLeader(primaryZone:)``, once its log is complete.
     func preferLeader() {
         let role = consensus.currentRole
         guard role.isLeader, leaderPreference.withLock({ $0.isDue(inTerm: role.term, at: .now()) }),
-            let target = observer.clusterView().preferredLeader
+            let target = observer.clusterView().preferredLeader(
+                primaryZone: consensus.committed.snapshot.state.settings.failover.openPrimary?.zone ?? "")
         else { return }
         consensus.loop.execute { [consensus, logger] in
             guard consensus.hasCaughtUp(target) else { return }
-            logger.info("leadership is transferred to a node with a higher priority", metadata: ["node": "\(target.name)"])
+            logger.info(
+                "leadership is transferred to a node with a higher priority, or a better way to the MySQL servers",
+                metadata: ["node": "\(target.name)"])
             // This fails if the node no longer leads. The new leader then decides.
             try? consensus.transferLeadership(to: memberID(target)) { _ in }
         }
     }
 
-    /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can.
+    /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can. The
+    /// same holds if only another node reaches a server that could become the next primary.
     func leaveIfCutOff() {
         let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
-        let silentPrimary = failover.silentPrimary
+        let (silentPrimary, missed) = (failover.silentPrimary, failover.missedCandidates)
         let successors = stalledLeaderTimer.withLock {
-            $0.successors(isLeader: isLeader, isSilent: silentPrimary != nil, status, at: .now()) {
+            $0.successors(isLeader: isLeader, isSilent: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, at: .now()) {
                 let view = observer.clusterView()
-                return silentPrimary.map(view.voters) ?? view.pullers
+                return missed.isEmpty ? silentPrimary.map(view.voters) ?? view.pullers : missed.flatMap(view.voters)
             }
         }
         guard !successors.isEmpty else { return }
@@ -72,7 +76,9 @@ final class LeadershipPolicy: Sendable {
                 // Try again soon, and not only after the pause that follows a transfer.
                 return stalledLeaderTimer.withLock { $0 = StalledLeaderTimer(at: .now()) }
             }
-            logger.notice("leadership is transferred to a node that can read from the primary", metadata: ["node": "\(target.name)"])
+            logger.notice(
+                "leadership is transferred to a node that can read from the primary, or reaches the next one",
+                metadata: ["node": "\(target.name)"])
             // This fails if the node no longer leads. The new leader then decides.
             try? consensus.transferLeadership(to: memberID(target)) { _ in }
         }

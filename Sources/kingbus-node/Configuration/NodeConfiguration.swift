@@ -53,6 +53,8 @@ struct NodeConfiguration: Sendable {
     var heartbeatNanoseconds: Int64
     /// 0 to 100. A voter with a higher priority than the leader's becomes the leader once its log is complete.
     var leaderPriority: Int
+    /// Nil if it is not set.
+    var zone: String?
     /// The program that this node runs around a change of the MySQL primary while it leads.
     var failoverHook: String?
     var secretFile: String

@@ -109,11 +109,18 @@ final class Node: Sendable {
             options: Upstream.Options(
                 spoolDirectory: log.spoolDirectory, startSet: configuration.startSet, address: configuration.mysqlAdvertise), logger: logger
         )
-        failover = Failover(
-            consensus: consensus, upstream: upstream, sealer: sealer, address: configuration.mysqlAdvertise,
-            hook: configuration.failoverHook, logger: logger)
         archiveOpener = ArchiveOpener(sealer: sealer)
         mysql = try Self.makeService(configuration, committed, log, state, sealer, ports.budgets.serving, logger)
+        let reports = ClusterReports()
+        let times = LogTimes { [consensus, id = memberID(recovered.identity)] in
+            let state = consensus.committed.snapshot.state
+            return reports.ageSeconds(at: id, in: state.membership, applied: state.index, hasLeader: consensus.hasLeader)
+        } firstCommit: { [mysql] gtids, deadline in
+            try? await mysql.search(isOver: { .now >= deadline }, { .now < deadline ? try $0.time(ofFirstOf: gtids) : nil })
+        }
+        failover = Failover(
+            consensus: consensus, upstream: upstream, sealer: sealer, times: times, address: configuration.mysqlAdvertise,
+            hook: configuration.failoverHook, logger: logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
@@ -134,8 +141,9 @@ final class Node: Sendable {
             identity: identity, consensus: consensus, peers: peers, mysql: mysql,
             electionTimeout: .nanoseconds(configuration.electionTimeoutNanoseconds), logger: logger)
         observer = ClusterObserver(
-            identity: identity, priority: configuration.leaderPriority,
-            addresses: ("\(configuration.peerAdvertise)", "\(configuration.mysqlAdvertise)", "\(configuration.adminAdvertise)"), log: log,
+            identity: identity, priority: configuration.leaderPriority, zone: configuration.zone,
+            addresses: ("\(configuration.peerAdvertise)", "\(configuration.mysqlAdvertise)", "\(configuration.adminAdvertise)"),
+            reports: reports, log: log,
             sealer: sealer, consensus: consensus, peers: peers, upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard,
             limits: ports.budgets.reached, repairStatus: { [repair] in repair.status }, isRemoved: { [membership] in membership.isRemoved })
         observer.certificates.set((try? configuration.certificates()) ?? [])
@@ -259,7 +267,7 @@ final class Node: Sendable {
                 ? await membership.answerMembership(of: member) : await AdminRouter.answer(request, by: routes)
         }
         handlers.report = { member, bytes in
-            guard let report = reports.take(bytes, from: member) else { return }
+            guard let report = reports.take(bytes, from: member, applied: consensus.committed.snapshot.state.index) else { return }
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
         }

@@ -25,7 +25,7 @@ enum AdminSamples {
         return answer
     }()
 
-    static let failoverSettings = FailoverSettingsAnswer(detectAfter: 3, stuckAfter: nil, maxPerHour: 3, enableEvents: false)
+    static let failoverSettings = FailoverSettingsAnswer(FailoverPolicy())
 
     static let maintenance = MaintenanceListAnswer(maintenance: [
         MaintenanceStatus(server: nil, since: "2026-01-31T10:20:30Z", until: "2026-01-31T10:21:30Z", secondsLeft: 9, reason: "r", by: "ann")
@@ -95,6 +95,7 @@ enum AdminSamples {
     static let status = {
         var answer = plainStatus
         answer.maintenance = []
+        (answer.warnings, answer.members[0].zone) = (["w"], "east")
         answer.archive = archive
         answer.replicas[0].name = "db2"
         answer.replicas[0].bounded = true

@@ -134,7 +134,7 @@ import Testing
                 own: ClusterFixture.report("n1", role: .leader, priority: own), leader: "n1",
                 heard: [(ClusterFixture.report("n2", priority: second), .zero), (ClusterFixture.report("n3", priority: third), ago)],
                 membership: Membership(members: members)
-            ).preferredLeader?.name
+            ).preferredLeader()?.name
         }
         #expect(preferred(50, 50, 50) == nil)
         #expect(preferred(50, 40, 60) == "n3")
@@ -157,7 +157,7 @@ import Testing
             own.upstream.semiSync = isAwaited
             var other = ClusterFixture.report("n2", priority: 90)
             other.canPull = canPull
-            return ClusterFixture.view(own: own, leader: "n1", heard: [(other, .zero)]).preferredLeader?.name
+            return ClusterFixture.view(own: own, leader: "n1", heard: [(other, .zero)]).preferredLeader()?.name
         }
         #expect(preferred(isAwaited: false, canPull: nil) == "n2")
         #expect(preferred(isAwaited: true, canPull: true) == "n2")
@@ -171,7 +171,7 @@ import Testing
             own.failover = FailoverReport(silent: silentHere)
             var other = ClusterFixture.report("n2", priority: 90)
             other.failover = FailoverReport(silent: silentThere)
-            return ClusterFixture.view(own: own, leader: "n1", heard: [(other, .zero)]).preferredLeader?.name
+            return ClusterFixture.view(own: own, leader: "n1", heard: [(other, .zero)]).preferredLeader()?.name
         }
         #expect(preferred(silentHere: [], silentThere: []) == "n2")
         #expect(preferred(silentHere: [], silentThere: ["db1"]) == nil)

@@ -32,7 +32,7 @@ import Testing
                 for second in 0...seconds {
                     var facts = ServerSamples.facts("db1")
                     answer(&facts, second)
-                    progress.take(facts, required: view.required, at: .uptimeNanoseconds(0) + .seconds(second))
+                    progress.take(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
                 }
                 view.progress["db1"] = progress
             })

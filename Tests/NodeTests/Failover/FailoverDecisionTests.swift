@@ -93,7 +93,7 @@ struct FailoverDecisionTests {
             view.facts["db2"]?.channels[0].isApplying = false
             view.facts["db2"]?.channels[0].applierError = "duplicate key"
         }
-        #expect(Self.next(view) == .wait(for: ""))
+        #expect(Self.next(view) == .wait(for: reason.contains("other") ? "a server that can become the primary" : ""))
     }
 
     @Test func `a primary that has restarted is opened again once the log has everything of it`() {
@@ -220,8 +220,8 @@ struct FailoverDecisionTests {
         view.isOwnStep = reason != "another leader began it"
         if reason == "it takes too long" { view.stepAge = 6 }
         if reason == "the primary cannot be made read-only" { view.backingOff = ["db1"] }
-        // The statement of an earlier leader may still wait at the server.
-        if !view.isOwnStep { #expect(Self.next(view) == .wait(for: "an earlier change to end")) }
+        // The statement of a leader of release 0.5.0 may still wait at the server.
+        if !view.isOwnStep { #expect(Self.next(view) { $0.featureLevel = .five } == .wait(for: "an earlier change to end")) }
         view.stepAge = 13
         #expect(Self.next(view) == .change(.keep))
         #expect(Self.next(view) { $0.facts["db1"]!.isReadOnly = true } == .perform(.open, on: "db1"))
@@ -235,7 +235,7 @@ struct FailoverDecisionTests {
         view.facts["db3"]!.executed = ServerSamples.set("db1:1-9")
         #expect(Self.next(view) == .wait(for: "db3 to have everything"))
         view.facts["db3"] = nil
-        #expect(Self.next(view) == .wait(for: "db3, which cannot become the primary now"))
+        #expect(Self.next(view) == .wait(for: "db3, which cannot become the primary now (it does not answer)"))
         view.stepAge = 6
         #expect(Self.next(view) == .perform(.open, on: "db1"))
     }

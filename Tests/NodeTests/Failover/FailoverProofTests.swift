@@ -159,7 +159,7 @@ import Testing
             for (second, executed, log) in [(0, "db1:1-9", "db1:1-10"), (5, "db1:1-9:11", "db1:1-11")] {
                 (view.facts["db2"]!.executed, view.log) = (Self.set(executed), Self.set(log))
                 view.progress["db2", default: .init()].take(
-                    view.facts["db2"]!, required: view.log, at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
+                    view.facts["db2"]!, log: LogMoment(required: view.log), at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
             }
         }
         #expect(isHeld(skipping, "db2"))

@@ -87,7 +87,9 @@ import Testing
         #expect(leader.settings.failover.primary?.step == .open && leader.wanted == ["failed"])
         #expect(leader.settings.history.events.last?.message.hasSuffix("has cancelled the change: it ended with exit code 1") == true)
         leader.commit { $0.leavePrimary(to: "db2", at: 1) }
-        #expect(leader.wanted == ["before-change", "failed"])
+        #expect(leader.wanted == ["failed"])
+        try leader.end("failed")
+        #expect(leader.wanted == ["before-change"])
     }
 
     @Test(arguments: [FeatureLevel.four, .five])
@@ -126,6 +128,23 @@ import Testing
         // A failover does not wait for it.
         leader.commit { $0.closePrimary(of: 2, because: .request, at: 1) }
         #expect(leader.wanted == ["closed", "held"] && leader.schedule.wanted[0].input.contains(#""planned":false"#))
+    }
+
+    @Test func `no server is closed while the hook still sends clients to it`() throws {
+        var leader = Leader()
+        leader.choose()
+        try leader.end("closed")
+        leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
+        var planned = leader
+        planned.commit { $0.leavePrimary(to: "db3", at: 1) }
+        #expect(planned.wanted == ["promoted"] && planned.view().waitsForHook)
+        try planned.end("promoted")
+        #expect(planned.wanted == ["before-change"])
+
+        leader.commit { $0.closePrimary(of: 2, because: .silence, at: 1) }
+        #expect(leader.wanted == ["closed"])
+        leader.change()
+        #expect(leader.wanted == ["closed"] && leader.settings.history.awaitingHook.map(\.kind) == [.closed] && leader.alerts == [])
     }
 
     @Test func `without a hook nothing waits, and a later leader runs nothing for these events`() {

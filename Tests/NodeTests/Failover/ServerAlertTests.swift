@@ -33,7 +33,7 @@ import Testing
         change(&view.facts[name]!)
         for second in [0, seconds] {
             view.progress[name, default: .init()].take(
-                view.facts[name]!, required: view.required, at: .uptimeNanoseconds(0) + .seconds(second))
+                view.facts[name]!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
         }
     }
 
@@ -74,9 +74,12 @@ import Testing
         Case(
             title: "the primary is offline", seen: { $0.facts["db1"]!.isOffline = true }, alerts: ["primary_closed"],
             text: "offline_mode = OFF"),
-        Case(title: "a commit takes a moment", seen: { last("db1", 4, &$0) { $0.owned = ServerSamples.set("db1:11") } }, alerts: []),
         Case(
-            title: "a commit does not end", seen: { last("db1", 5, &$0) { $0.owned = ServerSamples.set("db1:11") } },
+            title: "a commit takes a moment",
+            seen: { last("db1", 4, &$0) { ($0.owned, $0.isAwaitingACK) = (ServerSamples.set("db1:11"), true) } }, alerts: []),
+        Case(
+            title: "a commit does not end",
+            seen: { last("db1", 5, &$0) { ($0.owned, $0.isAwaitingACK) = (ServerSamples.set("db1:11"), true) } },
             alerts: ["primary_stuck"],
             text: "has not ended for 5 s"),
         Case(

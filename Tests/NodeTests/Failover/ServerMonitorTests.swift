@@ -44,7 +44,7 @@ import Testing
         let gone = try await SourcePort(source)
         try await gone.close()
         let stopped = try await RawServer(answer: [])
-        let watch = ServerMonitor(logger: Self.logger) { GTIDSet() }
+        let watch = ServerMonitor(logger: Self.logger) { LogMoment(required: GTIDSet()) }
         defer { watch.stop() }
         let changes = Mutex(0)
         watch.onChange { changes.withLock { $0 += 1 } }

@@ -24,7 +24,7 @@ struct ControlRules {
         switch action {
         case .perform(let task, let name):
             let standing = settings[task.owner(at: name)]?.standing
-            if task == .fence, standing == .fenced { return nil }
+            if task == .fence && standing == .fenced || task == .endEarlierTask { return nil }
             if isInMaintenance(name), primary.step != .leaving || primary.server != name {
                 return "\(name) is in maintenance: \(task.name)"
             }
@@ -40,6 +40,12 @@ struct ControlRules {
             return count >= settings.policy.maxPerHour ? "the primary is replaced after \(count) changes within an hour" : nil
         case .change(.choose(let name)):
             if primary.cause == .adoption, name != primary.target { return "\(name) is chosen while \(primary.target) is adopted" }
+            if primary.cause.isAutomatic, !settings.policy.crossesZones, name != primary.target, let zone = settings[primary.former]?.zone,
+                !zone.isEmpty, settings[name]?.zone != zone
+            {
+                return "\(name) is chosen automatically, and is not in the zone \(zone)"
+            }
+            if name == primary.former, view.plannedAge != nil { return nil }
             return isInMaintenance(name) ? "\(name) is chosen in maintenance" : primary.step == .closed ? zoneViolation(name, primary) : nil
         case .wait(for: "the end of the maintenance"):
             let isClosed = !isOpened && view.facts[primary.server]?.isYetToBeOpened == true
@@ -55,7 +61,8 @@ struct ControlRules {
         }
         let decision = FailoverDecision(view)
         let better = decision.candidates(besides: view.failed).first {
-            settings[$0]?.zone == zone && view.facts[$0]?.executed == view.log && decision.twin(of: $0) == nil
+            settings[$0]?.zone == zone && view.facts[$0]?.executed == view.log && view.facts[$0]?.hasBackupLock == false
+                && decision.twin(of: $0) == nil
         }
         return better.map { "\(name) is chosen, although \($0) is in the zone \(zone)" }
     }
@@ -90,6 +97,7 @@ extension FailoverSabotage {
                 settings.register(server, at: 0)
             }
             view.settings = settings.failover
+        case .crossesZones: view.settings.policy.crossesZones = true
         case .ignoresHourlyLimit: view.settings.policy.maxPerHour = 60
         default: break
         }

@@ -50,4 +50,12 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case skipsHistory
     /// Events are written while a member cannot read them.
     case writesHistoryTooEarly
+    /// A task changes a server without asking after its login whether its node still leads.
+    case skipsConfirmation
+    /// A new leader relies on a server at which a session of the former one is still open.
+    case ignoresEarlierTasks
+    /// The lock of a backup is not noticed.
+    case ignoresBackups
+    /// An automatic failover leaves the zone although a person has forbidden that.
+    case crossesZones
 }

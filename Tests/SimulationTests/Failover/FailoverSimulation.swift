@@ -37,6 +37,9 @@ final class FailoverSimulation {
     /// It waits for the commit of a step.
     private var isBusy = false
     private var isPulling = false
+    /// The last term whose leader has relied on an answer of each server.
+    private var trustedIn: [String: Int] = [:]
+    private var nextSession = 1
     /// The connection on which a batch is being stored.
     private var inFlight: (version: UInt64, term: Int)?
 
@@ -232,10 +235,11 @@ final class FailoverSimulation {
     private func ask(_ server: SimulatedServer) {
         later(draw(50_000...500_000)) { $0.ask(server) }
         guard server.answers else { return }
-        let (facts, askedAt) = (server.facts, clock)
+        let (facts, askedAt, hasTask) = (server.facts, clock, server.lockHolder != nil && sabotage != .ignoresEarlierTasks)
         later(draw(100...30_000)) { simulation in
-            simulation.answers[server.name] = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
-            simulation.progress[server.name, default: ServerProgress()].take(facts, required: simulation.executed, at: simulation.clock)
+            simulation.answers[server.name] = ServerMonitor.Answer(facts: facts, askedAt: askedAt, hasTask: hasTask)
+            simulation.progress[server.name, default: ServerProgress()].take(
+                facts, log: LogMoment(required: simulation.executed), at: simulation.clock)
             simulation.lastSign[server.name] = simulation.now
         }
     }
@@ -267,6 +271,7 @@ final class FailoverSimulation {
             if !facts.findings.isEmpty { facts.checkRequirements() }
             view.facts[name] = facts
         }
+        for name in view.facts.keys where sabotage == .ignoresBackups { view.facts[name]?.hasBackupLock = false }
         return view
     }
 
@@ -289,7 +294,12 @@ final class FailoverSimulation {
         {
             fail("\(name) is chosen, and skips transactions that it needs")
         }
-        guard case .open = change else { return }
+        if case .close(.request, _, _) = change, let primary = settings.failover.primary, view.facts[primary.server] != nil {
+            let next = view.facts.keys.filter { $0 != primary.server && (primary.target.isEmpty || $0 == primary.target) }
+            if next.allSatisfy({ answers[$0]?.facts.hasBackupLock == true }) { fail("a sound primary is closed while a backup runs") }
+        }
+        // A planned change may go back to what was there before.
+        guard case .open(let next) = change, next != settings.failover.primary?.former || view.plannedAge == nil else { return }
         for name in view.facts.keys where isReplica(name) && answers[name]?.facts.isReadOnly == false {
             fail("a server is opened while \(name) accepts writes")
         }
@@ -300,6 +310,7 @@ final class FailoverSimulation {
         guard hasLeader, !isBusy else { return }
         let view = makeView()
         let epoch = settings.failover.primary?.epoch ?? 0
+        for name in view.facts.keys where view.running[name] == nil { trustedIn[name] = term }
         let action = FailoverDecision(view).next
         let rules = ControlRules(
             settings: settings.failover, now: wallClock, quietSeconds: quietSeconds, automaticChanges: automaticChanges,
@@ -354,19 +365,49 @@ final class FailoverSimulation {
             executed.formUnion(gtids)
             return
         }
-        let (term, owner) = (term, task.owner(at: name))
-        memory.began(task, for: owner)
-        // The server may get the statements after the leader has died.
-        later(draw(500...(chance(10) ? 3_000_000 : 50_000))) { simulation in
-            let outcome = server.perform(task, simulation.sabotage)
-            simulation.note("\(name): \(task.name)\(outcome.failure.map { " failed: \($0.reason)" } ?? "")")
-            if outcome.failure == nil, task == .open, simulation.settings.failover.openPrimary?.name == name {
-                simulation.openedEpoch = simulation.settings.failover.primary?.epoch ?? 0
-            }
-            if outcome.failure == nil, case .undo = task { simulation.undone(at: server) }
-            guard simulation.term == term, simulation.hasLeader else { return }
-            simulation.memory.ended(for: owner, with: outcome, at: simulation.clock)
+        let (term, epoch, session) = (term, settings.failover.primary?.epoch, nextSession)
+        nextSession += 1
+        memory.began(task, for: task.owner(at: name))
+        if !isHealed, chance(3) { later(draw(0...50_000)) { $0.changeLeader() } }
+        func end(_ outcome: ServerTask.Outcome) {
+            if server.lockHolder == session { server.lockHolder = nil }
+            note("\(name): \(task.name)\(outcome.failure.map { " failed: \($0.reason)" } ?? "")")
+            if self.term == term, hasLeader { memory.ended(for: task.owner(at: name), with: outcome, at: clock) }
         }
+        // The login, and then the statements.
+        step(of: term) { [self] in
+            guard server.answers else { return end(.init(failure: ServerTaskError(reason: "it does not answer"))) }
+            guard self.term == term && hasLeader && settings.failover.primary?.epoch == epoch || sabotage == .skipsConfirmation else {
+                return end(.init(failure: ServerTaskError(reason: "it is outdated", isOutdated: true)))
+            }
+            let run = server.runCount
+            if task.needsLock { server.lockHolder = session }
+            step(of: term) { [self] in
+                guard task.needsLock ? server.lockHolder == session : server.runCount == run else {
+                    return end(.init(failure: ServerTaskError(reason: "its session was ended")))
+                }
+                end(execute(task, at: server, of: term))
+            }
+        }
+    }
+
+    /// Runs the next step of a task. A leader that was paused continues at any later time.
+    private func step(of term: Int, _ action: @escaping () -> Void) {
+        later(draw(500...(chance(5) ? 3_000_000 : 25_000))) { simulation in
+            let isPaused = (simulation.term != term || !simulation.hasLeader) && simulation.chance(70)
+            simulation.later(isPaused ? simulation.draw(0...20_000_000) : 0) { _ in action() }
+        }
+    }
+
+    private func execute(_ task: ServerTask, at server: SimulatedServer, of term: Int) -> ServerTask.Outcome {
+        let outcome = server.perform(task, sabotage)
+        guard outcome.failure == nil else { return outcome }
+        if task.needsLock, task != .endEarlierTask, trustedIn[server.name] ?? 0 > term {
+            fail("a former leader changes \(server.name), on whose answer the next one has relied: \(task.name)")
+        }
+        if task == .open, settings.failover.openPrimary?.name == server.name { openedEpoch = settings.failover.primary?.epoch ?? 0 }
+        if case .undo = task { undone(at: server) }
+        return outcome
     }
 
     private func undone(at server: SimulatedServer) {
@@ -390,7 +431,7 @@ final class FailoverSimulation {
         later(draw(1_000_000...8_000_000)) { $0.causeFault() }
         let primary = settings.failover.openPrimary.flatMap { self.server($0.name) }
         let server = chance(70) ? primary ?? servers[0] : servers[Int.random(in: servers.indices, using: &random)]
-        switch Int.random(in: 0..<13, using: &random) {
+        switch Int.random(in: 0..<14, using: &random) {
         case 0...3 where server.isRunning:
             note("\(server.name) is killed")
             totals.kills += 1
@@ -404,6 +445,10 @@ final class FailoverSimulation {
         case 6...7: changeLeader()
         case 10...11 where server.isRunning && settings.failover.primary?.step == .open: tamper(with: server)
         case 12 where server === primary: promoteByHand(insteadOf: server)
+        case 13 where server.isRunning:
+            note("a backup begins at \(server.name)")
+            server.hasBackupLock = true
+            later(draw(1_000_000...40_000_000)) { _ in server.hasBackupLock = false }
         default: requestChange()
         }
     }
@@ -446,7 +491,7 @@ final class FailoverSimulation {
 
     private func changeLeader() {
         guard hasLeader else { return }
-        note("the leader dies")
+        note("the leader dies, or is paused")
         hasLeader = false
         later(draw(50_000...2_000_000)) { simulation in
             simulation.term += 1
@@ -478,11 +523,13 @@ final class FailoverSimulation {
 
     /// The last member is upgraded, and a person uses what that allows.
     private func upgrade() {
-        settings.featureLevel = .five
+        settings.featureLevel = chance(80) ? .six : .five
+        let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let maxPerHour = wallSecond > 1000 ? 1 : draw(1...3)
         commit(by: "ann") { settings in
             (settings.failover.policy.detectSeconds, settings.failover.policy.maxPerHour) = (detectSeconds, maxPerHour)
+            settings.failover.policy.crossesZones = crossesZones
             for (var server, zone) in zip(settings.failover.servers, zones) {
                 server.zone = zone
                 settings.register(server, at: wallClock)
@@ -570,6 +617,15 @@ final class FailoverSimulation {
             note("\(server.name) gets a copy")
             server.clone(log)
             _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())
+        }
+    }
+}
+
+extension ServerTask {
+    fileprivate var needsLock: Bool {
+        switch self {
+        case .examine, .giveAway: false
+        default: true
         }
     }
 }

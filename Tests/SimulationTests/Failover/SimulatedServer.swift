@@ -37,6 +37,11 @@ final class SimulatedServer {
     private(set) var waitsForACK = false
     private(set) var isOffline = false
     var isReplicating = false
+    var hasBackupLock = false
+    /// The session that holds the lock of tasks.
+    var lockHolder: Int?
+    /// Increases whenever all sessions are ended.
+    private(set) var runCount = 0
     /// Its surplus contains a statement that cannot be undone.
     var hasDDL = false
     /// Rows of commits that were reported to clients as successful.
@@ -76,6 +81,7 @@ final class SimulatedServer {
         facts.isSuperReadOnly = isReadOnly
         facts.isOffline = isOffline
         facts.waitsForACK = waitsForACK
+        facts.hasBackupLock = hasBackupLock && isReadOnly
         var channel = ReplicationChannel()
         channel.isReceiving = isReplicating
         channel.isApplying = isReplicating
@@ -205,7 +211,7 @@ final class SimulatedServer {
 
     /// Starts again as a read-only replica. What waited for an ACK is committed then.
     func restart() {
-        isRunning = true
+        (isRunning, hasBackupLock, lockHolder, runCount) = (true, false, nil, runCount + 1)
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
         (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, true, false)
@@ -242,12 +248,16 @@ final class SimulatedServer {
         switch task {
         case .open: (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
         case .restoreWaiting: if !isReadOnly { (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false) }
-        case .restorePrimary, .enableEvents: break
+        case .endEarlierTask, .restorePrimary, .enableEvents: break
+        case .endLocks: hasBackupLock = false
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
         case .receive: isReplicating = true
-        case .endReplication: isReplicating = false
+        case .endReplication:
+            guard !hasBackupLock else { return failed("a backup runs") }
+            isReplicating = false
         case .fence:
+            (hasBackupLock, runCount) = (false, runCount + 1)
             let unreported = sabotage == .fenceProvesAll ? waiting.union(executed) : waiting
             if sabotage != .endsWaitingFirst { for index in items.indices { items[index].hasClient = false } }
             endWaiting(through: items.count - 1, reports: true)

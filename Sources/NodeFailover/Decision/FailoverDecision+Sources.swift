@@ -1,0 +1,35 @@
+import Common
+import LogFormat
+import MySQLClient
+
+/// The addresses at which replicas connect to the nodes.
+package struct ReplicaSources: Sendable {
+    /// The nodes that get new transactions, this one first.
+    var serving: [HostPort] = []
+    /// The nodes that are gone or cut off.
+    var lost: Set<HostPort> = []
+
+    package init(serving: [HostPort] = [], lost: Set<HostPort> = []) { (self.serving, self.lost) = (serving, lost) }
+}
+
+/// Replicas whose node sends nothing. MySQL waits for `replica_net_timeout` several times, and may then choose the same node again.
+extension FailoverDecision {
+    /// The task that gives a replica another node; nil if it needs none. A replica that a person has stopped, or has given a source that is not the
+    /// address of a node, stays as it is.
+    func move(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+        guard let channel = facts.channel, channel.usesGTIDs, channel.isApplying, facts.isReadOnly, !channel.isRefused,
+            let first = view.sources.serving.first
+        else { return nil }
+        guard channel.isReceiving else {
+            return view.unmoved.contains(server.name) ? .perform(.receive(from: first), on: server.name) : nil
+        }
+        if view.sources.lost.contains(channel.source) { return .perform(.receive(from: first), on: server.name) }
+        // The link between the replica and its node may be broken.
+        guard let place = view.sources.serving.firstIndex(of: channel.source), twin(of: server.name) == nil,
+            view.progress[server.name]?.starvedSeconds ?? 0 >= ServerProgress.stuckSeconds
+        else { return nil }
+        // One very large event looks the same while it arrives, and each move begins it again. So a connected replica is moved only once.
+        let next = channel.isConnected ? first : view.sources.serving[(place + 1) % view.sources.serving.count]
+        return next == channel.source ? nil : .perform(.receive(from: next), on: server.name)
+    }
+}

@@ -1,0 +1,127 @@
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import NIOCore
+import NodeAdmin
+import Testing
+
+@testable import NodeFailover
+@testable import NodeStatus
+
+/// A primary is closed only if another server can be opened, and nothing of a former leader takes effect.
+struct OpeningTests {
+    private typealias View = FailoverDecision.View
+
+    private static func next(_ change: (inout ClusterSettings) -> Void, seen: (inout View) -> Void) -> FailoverDecision.Action {
+        ServerSamples.overview(change, seen: seen).decision.next
+    }
+
+    private static func leaving(_ settings: inout ClusterSettings) { _ = settings.leavePrimary(to: "db2", at: 1) }
+
+    private static func chosen(_ cause: PrimaryStep.Cause) -> (inout ClusterSettings) -> Void {
+        {
+            _ = $0.closePrimary(of: 1, because: cause, to: cause == .request ? "db2" : "", at: 1)
+            _ = $0.choosePrimary("db2", of: 2, at: 1)
+        }
+    }
+
+    private static func takeOut(_ name: String, _ view: inout View) {
+        (view.facts[name]!.isReadOnly, view.facts[name]!.channels) = (false, [ReplicationChannel()])
+    }
+
+    @Test(arguments: ["db3 accepts writes", "it has the lock of a running backup", "it does not let Kingbus log in"])
+    func `the dry run, the command and the leader refuse a planned change for the same reason`(_ reason: String) throws {
+        func spoil(_ view: inout View) {
+            view.isOwnStep = true
+            if reason.contains("writes") { Self.takeOut("db3", &view) }
+            view.facts["db2"]!.hasBackupLock = reason.contains("backup")
+            if reason.contains("log in") { view.refusing = ["db2"] }
+        }
+        let (overview, request) = (ServerSamples.overview(seen: spoil), FailoverRequest(to: "db2"))
+        #expect(try overview.plan(for: request).refusal == "no server can take the place of db1: db2: \(reason)")
+        #expect(throws: AdminError.self) { try overview.check(request) }
+        #expect(Self.next(Self.leaving, seen: spoil) == .wait(for: "db2, which cannot become the primary now (\(reason))"))
+    }
+
+    @Test func `a forced change is refused, too, while a server that nobody may close accepts writes`() throws {
+        let overview = ServerSamples.overview(seen: { Self.takeOut("db3", &$0) })
+        #expect(try overview.plan(for: FailoverRequest(to: "db2", force: true)).refusal?.hasSuffix("db3 accepts writes") == true)
+        #expect(try overview.plan(for: FailoverRequest(to: "db3", force: true)).next == "db3")
+    }
+
+    @Test func `a failover prefers a server without a backup, and else ends the backup`() {
+        func failed(_ view: inout View) {
+            view.facts["db1"] = nil
+            view.facts["db2"]!.hasBackupLock = true
+        }
+        #expect(Self.next({ _ = $0.closePrimary(of: 1, because: .silence, at: 1) }, seen: failed) == .change(.choose("db3")))
+        #expect(Self.next(Self.chosen(.silence), seen: failed) == .change(.choose("db3")))
+        let alone = ServerSamples.overview(Self.chosen(.silence)) {
+            failed(&$0)
+            $0.facts["db3"] = nil
+        }
+        #expect(alone.decision.next == .perform(.endLocks, on: "db2"))
+        #expect(alone.decision.reasonToPrefer("db2", besides: []).hasSuffix("ends the session that has the lock of a running backup there"))
+    }
+
+    @Test func `a planned change that cannot end goes back, but not after a person could have stepped in`() {
+        func next(after seconds: Double, _ change: (inout ClusterSettings) -> Void = { _ in }) -> FailoverDecision.Action {
+            Self.next {
+                Self.chosen(.request)(&$0)
+                _ = $0.setStanding(.member, of: "db1")
+                change(&$0)
+            } seen: { view in
+                view.plannedAge = seconds
+                (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+                Self.takeOut("db3", &view)
+                view.backingOff = ["db3"]
+            }
+        }
+        let waiting = FailoverDecision.Action.wait(for: "db3 to become read-only")
+        #expect([4, 5, 20].map { next(after: $0) } == [waiting, .change(.choose("db1")), waiting])
+        #expect(next(after: 6) { _ = $0.choosePrimary("db1", of: 2, at: 1) } == .change(.open("db1")))
+    }
+
+    @Test func `a second person is told that a change is under way`() {
+        for change in [Self.leaving, Self.chosen(.request)] {
+            let error = #expect(throws: AdminError.self) { try ServerSamples.overview(change).check(FailoverRequest(to: "db3")) }
+            #expect(error?.message == "the primary is being replaced with db2 already")
+        }
+    }
+
+    @Test func `an automatic failover stays in the zone if a person wants that, and a person can cross it`() throws {
+        func zones(_ settings: inout ClusterSettings) {
+            (settings.failover.isAutomatic, settings.failover.policy.crossesZones) = (true, false)
+            for var server in settings.failover.servers {
+                server.zone = server.name == "db1" ? "east" : "west"
+                settings.register(server, at: 1)
+            }
+        }
+        let before = ServerSamples.overview(zones)
+        #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in the zone east"))
+        let after = ServerSamples.overview(zones) { ($0.facts["db1"], $0.isPrimarySilent) = (nil, true) }
+        #expect(after.decision.next == .wait(for: "a server that can become the primary"))
+        #expect(try after.plan(for: FailoverRequest()).next == "db2")
+        var settings = ServerSamples.settings(zones)
+        settings.featureLevel = .five
+        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
+    }
+
+    @Test func `a leader relies on no server at which another session holds the lock of tasks`() {
+        var memory = FailoverMemory()
+        func decide(at second: Int64, hasTask: Bool) -> (FailoverDecision.Action, Bool) {
+            var view = ServerSamples.overview().view
+            let now = NIODeadline.uptimeNanoseconds(0) + .seconds(second)
+            var answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }
+            answers["db2"]?.hasTask = hasTask
+            memory.complete(&view, with: answers, at: now)
+            return (FailoverDecision(view).next, view.facts["db2"] != nil)
+        }
+        _ = decide(at: 1, hasTask: true)
+        #expect(decide(at: 2, hasTask: true) == (.perform(.endEarlierTask, on: "db2"), false))
+        #expect(decide(at: 3, hasTask: false) == (.wait(for: ""), true))
+        memory.began(.restoreReplica, for: "db2")
+        #expect(decide(at: 4, hasTask: true).1)
+    }
+}
