@@ -83,7 +83,8 @@ import Testing
                 "SELECT asynchronous_connection_failover_add_source('', 'kb2', 3307, '', 60)",
                 "SELECT asynchronous_connection_failover_add_source('', '127.0.0.1', 3307, '', 60)",
                 "CHANGE REPLICATION SOURCE TO SOURCE_HOST='kb2', SOURCE_PORT=3307, SOURCE_USER='repl', SOURCE_PASSWORD='…', "
-                    + "SOURCE_AUTO_POSITION=1, SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=3, SOURCE_CONNECTION_AUTO_FAILOVER=1, "
+                    + "SOURCE_AUTO_POSITION=1, SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=1, SOURCE_CONNECTION_AUTO_FAILOVER=1, "
+                    + "SOURCE_HEARTBEAT_PERIOD=1, "
                     + "SOURCE_SSL=1, GET_SOURCE_PUBLIC_KEY=1", "START REPLICA",
             ])
     }

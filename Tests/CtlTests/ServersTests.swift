@@ -67,15 +67,14 @@ import Testing
         #expect(late == .givenUp(because: "the former primary is still in use"))
     }
 
-    @Test("the present primary is not reported as a change, and a server that failed is named")
+    @Test("a change that ends with another server than the named one, or with the old one, has failed")
     func result() {
-        func text(_ primary: String, wanted: String?, isChange: Bool = true) -> String {
-            FailoverCommand.Now.text(primary: primary, wanted: wanted, isChange: isChange, seconds: 0.5)
+        func failure(_ primary: String, wanted: String?) -> String? {
+            FailoverCommand.Now.failure(primary: primary, wanted: wanted, former: "db1")?.message
         }
-        #expect(text("db2", wanted: "db2", isChange: false) == "db2 is the primary already\n")
-        #expect(text("db2", wanted: "db2") == "db2 is the primary; the change took 0.5 s\n")
-        #expect(text("db2", wanted: nil) == "db2 is the primary; the change took 0.5 s\n")
-        #expect(text("db3", wanted: "db2").hasPrefix("db3 is the primary instead of db2, which has failed in the meantime; "))
+        #expect(failure("db2", wanted: "db2") == nil && failure("db2", wanted: nil) == nil)
+        #expect(failure("db3", wanted: "db2") == "db3 is the primary instead of db2")
+        #expect(failure("db1", wanted: nil) == "the change was given up: db1 is the primary again")
     }
 
     @Test("views of the cluster show the servers in 80 columns, and no problem twice")

@@ -155,6 +155,21 @@ struct Attachment {
     /// With different weights, a replica leaves a working source in the middle of a transaction.
     private static let weight = 60
 
+    /// A replica leaves a node that has sent no heartbeat for this many seconds.
+    private static let timeoutSeconds = 4
+
+    /// Nil if the server notices a silent node soon enough, or has no other node to go to.
+    private var timeoutStatement: String? {
+        let name = "replica_net_timeout"
+        guard ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1,
+            let present = replica.facts[name].flatMap({ Int($0) }),
+            present > Self.timeoutSeconds
+        else { return nil }
+        return "SET PERSIST \(replica.facts.name(of: name)) = \(Self.timeoutSeconds)"
+    }
+
+    private var mayPersist: Bool { replica.facts.grants.map { $0.has("SYSTEM_VARIABLES_ADMIN") || $0.has("SUPER") } ?? true }
+
     /// Why TLS is not switched on, as it could stop a replica that works without; nil if it is. Every node offers TLS, and some require it.
     private var reasonAgainstTLS: String? {
         let channel = replica.facts.channel ?? ReplicationChannel()
@@ -182,10 +197,13 @@ struct Attachment {
             "\(source)_HOST=\(SQLText.quoted(first.host))", "\(source)_PORT=\(first.port)", "\(source)_USER=\(SQLText.quoted(user))",
             "\(source)_PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")", "\(source)_AUTO_POSITION=1", "\(source)_CONNECT_RETRY=1",
         ]
-        if words.hasSource { options += ["SOURCE_RETRY_COUNT=3", "SOURCE_CONNECTION_AUTO_FAILOVER=1"] }
+        // Each attempt at a silent node takes the whole `replica_net_timeout`. MySQL goes through the list of sources without an end.
+        if words.hasSource { options += ["SOURCE_RETRY_COUNT=1", "SOURCE_CONNECTION_AUTO_FAILOVER=1", "SOURCE_HEARTBEAT_PERIOD=1"] }
         if reasonAgainstTLS == nil { options.append("\(source)_SSL=1") }
         if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
-        let settings = (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
+        let settings =
+            (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
+            + (mayPersist ? [timeoutStatement].compactMap(\.self) : [])
         let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(words.replica)"] : []
         return stop + settings + (getsOnlySettings ? [] : ["START \(words.replica)"])
     }
@@ -217,6 +235,10 @@ struct Attachment {
         }
         if !ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1 {
             warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
+        }
+        if !mayPersist, let timeoutStatement {
+            warnings.append(
+                "\(host) needs minutes to leave a node whose machine has failed; let an administrator run there: \(timeoutStatement)")
         }
         if let reason = reasonAgainstTLS {
             warnings.append(

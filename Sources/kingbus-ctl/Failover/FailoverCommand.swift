@@ -32,9 +32,10 @@ struct FailoverCommand: AsyncParsableCommand {
 
                 EXAMPLES
                   kingbus-ctl failover --to db2
+                  kingbus-ctl failover --away
 
                 EXIT CODES
-                  0 the new primary accepts writes, 1 refused or given up (with --dry-run: would be refused), 69 no node answers, 75 timed out, 77 not permitted
+                  0 the new primary accepts writes, 1 refused, given up, or ended with another server than the named one (with --dry-run: would be refused), 69 no node answers, 75 timed out, 77 not permitted
                 """
         )
 
@@ -58,22 +59,37 @@ struct FailoverCommand: AsyncParsableCommand {
         @Flag(help: "Change nothing. Show which server would be chosen, why the others would not, and the writes that would delay it.")
         var dryRun = false
 
+        @Flag(help: "Before a reboot: change the primary and the leader only if they run on this machine.")
+        var away = false
+
         @Option(
             help: ArgumentHelp("The longest time to wait, as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
             transform: WaitTime.init(typed:))
         var timeout: WaitTime?
 
+        func validate() throws {
+            guard !away || !dryRun && !force else { throw ValidationError("--away cannot be combined with --dry-run or --force") }
+        }
+
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             if dryRun { return try await showPlan(client) }
             let begin = ContinuousClock.now
             let deadline = begin + (timeout?.duration ?? .seconds(60))
+            if away { try await handOverLeadership(client) }
             let known = try await client.get("/v1/primary").decoded(PrimaryAnswer.self)
+            if away, known.address.map(ThisMachine.has) != true {
+                let result = known.server.map { JSONResult(server: $0, epoch: known.epoch, seconds: 0) }
+                try print(result: result) { "no primary runs on this machine\n" }
+                return .success
+            }
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
             let answer = try await client.post("/v1/failover", request)
             let left = try answer.decoded(FailoverAnswer.self).epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
             let primary = try await Self.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
             try await Self.waitForWrites(to: primary.name, client, until: deadline)
+            let isChange = left >= known.epoch || known.server == nil
+            if let failure = Self.failure(primary: primary.name, wanted: to, former: isChange ? known.server : nil) { throw failure }
             let milliseconds = (ContinuousClock.now - begin) / .milliseconds(1)
             let seconds = (milliseconds / 10).rounded() / 100
             switch connection.output {
@@ -81,7 +97,7 @@ struct FailoverCommand: AsyncParsableCommand {
                 let result = JSONResult(server: primary.name, epoch: primary.epoch, seconds: seconds)
                 Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
             case .table:
-                let text = Self.text(primary: primary.name, wanted: to, isChange: left >= known.epoch, seconds: seconds)
+                let text = "\(primary.name) is the primary" + (isChange ? "; the change took \(seconds) s\n" : " already\n")
                 Terminal.write(Array(text.utf8))
             }
             return .success
@@ -97,14 +113,29 @@ struct FailoverCommand: AsyncParsableCommand {
             return plan.next == nil ? .refused : .success
         }
 
+        /// Transfers leadership if the leader runs on this machine. Otherwise commits would wait for an election while the machine stops.
+        private func handOverLeadership(_ client: AdminClient) async throws(ClusterError) {
+            let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+            let (here, elsewhere) = (
+                status.members.filter { ThisMachine.has($0.peer) }, status.members.filter { !ThisMachine.has($0.peer) }
+            )
+            let next = elsewhere.filter { $0.reachable && $0.role == .follower }.max { $0.matchIndex ?? 0 < $1.matchIndex ?? 0 }
+            guard here.contains(where: { $0.name == status.leader }), let next else { return }
+            do throws(ClusterError) { _ = try await client.post("/v1/leader/transfer", LeaderTransfer(to: next.name)) } catch {
+                warn("the leader stays on this machine: \(error)")
+            }
+        }
+
+        /// The error if the change has not done what the user asked for; nil if it has.
+        ///
         /// - Parameters:
         ///   - wanted: the server that the user has named.
-        ///   - isChange: whether the primary is replaced. If the named server is the primary already, the node answers with an earlier
-        ///     epoch.
-        static func text(primary: String, wanted: String?, isChange: Bool, seconds: Double) -> String {
-            guard isChange else { return "\(primary) is the primary already\n" }
-            let reason = wanted.map { $0 == primary ? "" : " instead of \($0), which has failed in the meantime" } ?? ""
-            return "\(primary) is the primary\(reason); the change took \(seconds) s\n"
+        ///   - former: the primary that was to be left.
+        static func failure(primary: String, wanted: String?, former: String?) -> ClusterError? {
+            guard primary != wanted else { return nil }
+            let hint = "kingbus-ctl history shows why"
+            if primary == former { return ClusterError(.failure, "the change was given up: \(primary) is the primary again", hint: hint) }
+            return wanted.map { ClusterError(.failure, "\(primary) is the primary instead of \($0)", hint: hint, reason: "other_primary") }
         }
 
         /// - Parameter endpoint: the node that has accepted the request. Others may not know of it yet.
@@ -128,10 +159,12 @@ struct FailoverCommand: AsyncParsableCommand {
         }
 
         private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer {
-            do throws(ClusterError) { return try await client.get("/v1/servers", from: endpoint) } catch {
-                guard error.code == .unreachable else { throw error }
-                return try await client.get("/v1/servers")
-            }
+            do throws(ClusterError) {
+                // The node may have gone silent, or be cut off.
+                let answer = try await client.get("/v1/servers", from: endpoint, within: .seconds(client.endpoints.count > 1 ? 2 : 10))
+                if answer.hasLeader { return answer }
+            } catch { guard error.isSilence else { throw error } }
+            return try await client.get("/v1/servers")
         }
 
         /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times:

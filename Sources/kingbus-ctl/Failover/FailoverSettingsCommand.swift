@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import LogFormat
 
 struct FailoverSettingsCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -42,10 +43,27 @@ struct FailoverSettingsCommand: CtlCommand {
         help: "Whether a new primary runs the scheduled events that were enabled at the old one. At first it does not.")
     var enableEvents: Bool?
 
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Whether an automatic failover may choose a server outside the zone of the primary. At first it may. A person always can.")
+    var crossZones: Bool?
+
+    private var change: FailoverSettingsChange {
+        var change = FailoverSettingsChange(
+            detectAfter: detectAfter, stuckAfter: stuckAfter, maxPerHour: maxPerHour, enableEvents: enableEvents)
+        change.crossZones = crossZones
+        return change
+    }
+
+    func validate() throws {
+        _ = try change.applied(to: FailoverPolicy()) { (value, key, range, unit) throws(ValidationError) in
+            guard !range.contains(value) else { return value }
+            throw ValidationError("--\(key.replacing("_", with: "-")) must be from \(range.lowerBound) to \(range.upperBound)\(unit)")
+        }
+    }
+
     func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
         let path = "/v1/failover/settings"
-        let change = FailoverSettingsChange(
-            detectAfter: detectAfter, stuckAfter: stuckAfter, maxPerHour: maxPerHour, enableEvents: enableEvents)
         let answer = change == FailoverSettingsChange() ? try await client.get(path) : try await client.put(path, change)
         try print(answer) { () throws(ClusterError) in try answer.decoded(FailoverSettingsAnswer.self).text }
         return .success
@@ -58,6 +76,7 @@ extension FailoverSettingsAnswer {
         table.add(["stuck-after", stuckAfter.map(QuantityText.text) ?? "never"])
         table.add(["max-per-hour", "\(maxPerHour)"])
         table.add(["enable-events", enableEvents ? "yes" : "no"])
+        if let crossZones { table.add(["cross-zones", crossZones ? "yes" : "no"]) }
         return table.text
     }
 }

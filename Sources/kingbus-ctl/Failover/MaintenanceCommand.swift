@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import LogFormat
 
 struct MaintenanceCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,7 +20,7 @@ struct MaintenanceCommand: AsyncParsableCommand {
 
     struct On: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Begins a maintenance, or gives it another end.",
+            abstract: "Begins a maintenance, or gives it another end. That of another person can only be extended.",
             discussion: """
                 With a name, Kingbus changes nothing at this server, and does not choose it. Only alerts about writes remain. Load \
                 balancers send no readers there. If it is the primary, it is not replaced automatically.
@@ -47,6 +48,13 @@ struct MaintenanceCommand: AsyncParsableCommand {
 
         @Option(help: ArgumentHelp("Why, for the status and the history.", valueName: "text"))
         var reason: String
+
+        func validate() throws {
+            guard (1...Maintenance.maxSeconds).contains(duration.seconds) else { throw ValidationError("--for must be from 1s to 7d") }
+            guard reason.utf8.count <= Maintenance.maxReasonBytes, reason.contains(where: { !$0.isWhitespace }) else {
+                throw ValidationError("--reason must have 1 to \(Maintenance.maxReasonBytes) bytes")
+            }
+        }
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             let answer = try await client.put(path, MaintenanceRequest(server: name, seconds: duration.seconds, reason: reason))

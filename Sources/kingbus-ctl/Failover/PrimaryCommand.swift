@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Synchronization
 import Terminal
 
 struct PrimaryCommand: CtlCommand {
@@ -9,14 +10,14 @@ struct PrimaryCommand: CtlCommand {
         abstract: "Prints which MySQL server is the primary: its name, address and epoch.",
         discussion: """
             The epoch increases with each change of the primary. With --follow, the command prints a line now and after each change, until it \
-            is stopped. If a node fails, it asks the next one of --admin. Use this to update DNS or other settings:
+            is stopped. It asks all nodes of --admin at once. Use this to update DNS or other settings:
 
               kingbus-ctl primary --follow | while read name address epoch; do …; done
             """
     )
 
-    /// The time between a failure and the request to the next node.
-    private static let pause = Duration.milliseconds(500)
+    /// The time before a node is asked again that had no news.
+    private static let pause = Duration.milliseconds(250)
 
     @OptionGroup var connection: ConnectionOptions
 
@@ -39,29 +40,70 @@ struct PrimaryCommand: CtlCommand {
         return .success
     }
 
-    /// Returns when nobody reads the output any more.
+    /// Asks all nodes at once, because one that is silent or cut off does not know of a change. Returns when nobody reads the output any more.
     private func follow(_ client: AdminClient) async throws(ClusterError) {
-        var epoch: UInt64 = 0
-        var isSilent = false
+        let output = FollowedPrimary(connection)
+        // This prefers a node with a leader, so that the first line does not name a primary that was replaced.
+        do throws(ClusterError) { guard try output.take(try await client.get("/v1/primary")) else { return } } catch {
+            guard error.isSilence else { throw error }
+        }
+        let failure = await withTaskGroup(of: ClusterError?.self) { group in
+            for endpoint in client.endpoints { group.addTask { await Self.follow(endpoint, client, output) } }
+            defer { group.cancelAll() }
+            return await group.next() ?? nil
+        }
+        if let failure { throw failure }
+    }
+
+    /// - Returns: the error that ends the command; nil if nobody reads the output any more.
+    private static func follow(_ endpoint: String, _ client: AdminClient, _ output: FollowedPrimary) async -> ClusterError? {
         while !Task.isCancelled {
-            // Ask the nodes in turn: one that is cut off does not know of a change.
-            for endpoint in client.endpoints {
-                do throws(ClusterError) {
-                    let answer = try await client.getNews("/v1/primary?after=\(epoch)", from: endpoint)
-                    isSilent = false
-                    let primary = try answer.decoded(PrimaryAnswer.self)
-                    guard primary.epoch > epoch, let line = primary.line else { continue }
-                    epoch = primary.epoch
-                    guard Terminal.write(connection.output == .json ? answer.body : Array(line.utf8)) else { return }
-                } catch {
-                    guard error.code == .unreachable || error.code == .timedOut else { throw error }
-                    if !isSilent { LogLevel.notice.logLine("\(error); asking again", tool: "kingbus-ctl", threshold: connection.logLevel) }
-                    isSilent = true
-                    try? await Task.sleep(for: Self.pause)
-                }
+            let known = output.epoch
+            do throws(ClusterError) {
+                guard try output.take(try await client.getNews("/v1/primary?after=\(known)", from: endpoint)) else { break }
+            } catch {
+                guard error.isSilence else { return error }
+                if !Task.isCancelled { output.failed(endpoint, error) }
             }
+            // A node that stops answers at once, and has no news.
+            if output.epoch == known { try? await Task.sleep(for: pause) }
+        }
+        return nil
+    }
+}
+
+/// Prints each primary once, in the order of the epochs, whichever node reports it first. Any task may use it.
+private final class FollowedPrimary: Sendable {
+    private let isJSON: Bool
+    private let logLevel: LogLevel
+    private let state = Mutex((epoch: UInt64(0), silent: Set<String>()))
+
+    init(_ options: ConnectionOptions) { (isJSON, logLevel) = (options.output == .json, options.logLevel) }
+
+    /// That of the last line.
+    var epoch: UInt64 { state.withLock { $0.epoch } }
+
+    /// - Returns: false if nobody reads the output any more.
+    func take(_ answer: AdminClient.Answer) throws(ClusterError) -> Bool {
+        let primary = try answer.decoded(PrimaryAnswer.self)
+        return state.withLock { state in
+            state.silent.remove(answer.endpoint)
+            guard primary.epoch > state.epoch, let line = primary.line else { return true }
+            state.epoch = primary.epoch
+            return Terminal.write(isJSON ? answer.body : Array(line.utf8))
         }
     }
+
+    /// Logs the first failure of a node since its last answer.
+    func failed(_ endpoint: String, _ error: ClusterError) {
+        guard state.withLock({ $0.silent.insert(endpoint).inserted }) else { return }
+        LogLevel.notice.logLine("\(error); asking again", tool: "kingbus-ctl", threshold: logLevel)
+    }
+}
+
+extension ClusterError {
+    /// Whether another node, or the same one later, may answer.
+    var isSilence: Bool { code == .unreachable || code == .timedOut }
 }
 
 extension PrimaryAnswer {

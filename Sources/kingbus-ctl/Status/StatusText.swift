@@ -22,6 +22,7 @@ struct StatusText {
         if !status.replicas.isEmpty { parts.append(replicas) }
         if let refused = status.refused, !refused.isEmpty { parts.append(Self.text(refused)) }
         if let maintenance = status.maintenance, !maintenance.isEmpty { parts.append(maintenance.map { $0.line + "\n" }.joined()) }
+        if let warnings = status.warnings { parts.append(warnings.map { "warning: \($0)".onOneLine + "\n" }.joined()) }
         parts.append(health)
         return parts.joined(separator: "\n")
     }
