@@ -368,7 +368,9 @@ final class FailoverSimulation {
         let (term, epoch, session) = (term, settings.failover.primary?.epoch, nextSession)
         nextSession += 1
         memory.began(task, for: task.owner(at: name))
-        if !isHealed, chance(3) { later(draw(0...50_000)) { $0.changeLeader() } }
+        // The leader may stop before the login, or after it. The next one repeats most tasks, but gives up a planned change.
+        let stopsAt = isHealed || !chance(task == .makeReadOnly ? 30 : 4) ? nil : draw(0...1)
+        if stopsAt == 0 { changeLeader() }
         func end(_ outcome: ServerTask.Outcome) {
             if server.lockHolder == session { server.lockHolder = nil }
             note("\(name): \(task.name)\(outcome.failure.map { " failed: \($0.reason)" } ?? "")")
@@ -382,6 +384,7 @@ final class FailoverSimulation {
             }
             let run = server.runCount
             if task.needsLock { server.lockHolder = session }
+            if stopsAt == 1 { changeLeader() }
             step(of: term) { [self] in
                 guard task.needsLock ? server.lockHolder == session : server.runCount == run else {
                     return end(.init(failure: ServerTaskError(reason: "its session was ended")))
