@@ -28,6 +28,8 @@ extension IntegrationTests {
             }
 
             let stopped = ContinuousClock.now
+            let written = client.reported.count * Site.mixedBatchRows
+            #expect(written >= plan.moments.count * (isLongRun ? 100 : 10), "the kills have met too little traffic")
             let executed = try await primary.executedGTIDSet()
             try await replica.waitToApply(executed, within: .seconds(300))
             let caughtUp = ContinuousClock.now

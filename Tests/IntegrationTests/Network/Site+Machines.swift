@@ -65,16 +65,17 @@ extension Site {
     /// The number of transactions that the primary has committed.
     func committedRows() async throws -> UInt64 { UInt64(try await primary.value("SELECT COUNT(*) FROM network.numbered")) ?? 0 }
 
-    /// Lets a client commit rows of this many bytes while `body` runs.
+    /// Lets a client commit rows of this many bytes while `body` runs, one every 5 ms. It writes ten rows in each session.
     func writeRows(bytes: Int = 10, during body: (WritingClients) async throws -> Void) async throws {
-        let sql = "INSERT INTO network.numbered (filler) VALUES (REPEAT('f', \(bytes))); SELECT LAST_INSERT_ID()"
+        let row = "INSERT INTO network.numbered (filler) VALUES (REPEAT('f', \(bytes))); SELECT LAST_INSERT_ID()"
+        let sql = Array(repeating: row, count: 10).joined(separator: "; DO SLEEP(0.005); ")
         let clients = WritingClients(of: self, [Writer(target: .server(primary.name), pause: .milliseconds(5), transaction: { _ in sql })])
         try await clients.write { try await body(clients) }
     }
 }
 
 extension WritingClients.Commit {
-    /// The number of a row of ``Site/writeRows(bytes:during:)`` among the primary's transactions.
+    /// The number of the first row of a session of ``Site/writeRows(bytes:during:)`` among the primary's transactions.
     var transaction: UInt64 { get throws { try #require(value.flatMap { UInt64($0) }) } }
 }
 
