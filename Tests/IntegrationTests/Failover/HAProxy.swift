@@ -1,7 +1,8 @@
 import Foundation
 import TestSupport
+import Testing
 
-/// A real HAProxy with the configuration of `docs/after-failover.md`, on free ports of 127.0.0.1. It stops when the last reference is released.
+/// A real HAProxy with the configuration of `docs/after-failover.md`, on the machine of the clients. It stops when the last reference is released.
 final class HAProxy: Sendable {
     private static let program = "/usr/sbin/haproxy"
     private static let installed = Task {
@@ -18,18 +19,19 @@ final class HAProxy: Sendable {
     private let process: ChildProcess
     private let folder: TemporaryFolder
 
+    /// Whether it is installed, or its package can be installed.
+    static var isAvailable: Bool { get async { await installed.value } }
+
     /// Starts it, and waits until it connects clients to the primary.
-    ///
-    /// - Returns: nil if its package cannot be installed.
-    static func start(for servers: Site) async throws -> HAProxy? {
-        guard await installed.value else { return nil }
-        let balancer = try HAProxy(servers, try await CertificateFolder())
+    static func start(for site: Site) async throws -> HAProxy {
+        let balancer = try HAProxy(site, site.layout == .hosts ? nil : try await CertificateFolder())
         do {
             try await eventually("HAProxy to lead to the primary, or to end") {
                 if !balancer.process.isRunning { return true }
                 // Before its first check, HAProxy treats every server as the primary, and connects clients to them in turn.
-                for _ in servers.names {
-                    guard try await MySQLServer.run("SELECT @@read_only", at: balancer.primaryPort) == [["0"]] else { return false }
+                for _ in site.names {
+                    let answer = try await site.query("SELECT @@read_only", through: balancer.primaryPort, as: "app", within: .seconds(60))
+                    guard answer.rows == [["0"]] else { return false }
                 }
                 return true
             }
@@ -38,19 +40,29 @@ final class HAProxy: Sendable {
         return balancer
     }
 
-    private var log: String { folder.text("log") }
+    /// What it has logged, such as each server that has gone up or down.
+    var log: String { folder.text("log") }
 
-    private init(_ servers: Site, _ certificates: CertificateFolder) throws {
+    /// The manual's configuration needs TLS, but the admin ports of the tests' nodes have none.
+    ///
+    /// - Parameter certificates: with them, HAProxy itself adds TLS in front of each node. That front would accept connections for a silent host. So
+    ///   a site with hosts gives nil, and its checks use no TLS.
+    private init(_ site: Site, _ certificates: CertificateFolder?) throws {
         folder = try TemporaryFolder("haproxy")
         let checks = FreePort.next()
         var replacements = [
             "127.0.0.1:8700": "127.0.0.1:\(checks)", "port 8700": "port \(checks)", "bind :3306": "bind 127.0.0.1:\(primaryPort)",
-            "bind :3316": "bind 127.0.0.1:\(replicasPort)", "/etc/haproxy/kingbus.pem": folder.path("ca.pem"),
+            "bind :3316": "bind 127.0.0.1:\(replicasPort)",
         ]
-        for name in servers.names { replacements["\(name):3306"] = "127.0.0.1:\(servers[name].port)" }
-        var configuration = try Self.documented()
-        // The configuration needs TLS, but the admin ports of these nodes have none. So HAProxy itself adds TLS in front of each node.
-        for (number, node) in zip(1..., servers.cluster.nodes) {
+        let tls = " ssl verify required ca-file "
+        replacements[tls + "/etc/haproxy/kingbus.pem"] = certificates == nil ? "" : tls + folder.path("ca.pem")
+        // The manual has two servers.
+        var configuration = try Self.documented().replacing(
+            "server db2 db2:3306", with: site.names.dropFirst().map { "server \($0) \($0):3306" }.joined(separator: "\n    "))
+        for name in site.names { replacements["\(name):3306"] = "\(site.address(of: name)):\(site[name].port)" }
+        for (number, node) in zip(1..., site.cluster.nodes) {
+            replacements["kb\(number):8707"] = "\(node.address):\(node.adminPort)"
+            guard let certificates else { continue }
             let port = FreePort.next()
             replacements["kb\(number):8707"] = "127.0.0.1:\(port)"
             let files = certificates.flags(node.name).filter { $0.hasPrefix("/") }
@@ -71,9 +83,10 @@ final class HAProxy: Sendable {
             }
             configuration = configuration.replacing(text, with: replacement)
         }
-        process = try ChildProcess(
-            Self.program, ["-db", "-f", try folder.write(configuration, to: "haproxy.cfg")], standardOutput: folder.path("log"),
-            standardError: folder.path("log"))
+        let (executable, arguments) = NetworkNamespace.command(
+            Self.program, ["-db", "-f", try folder.write(configuration, to: "haproxy.cfg")],
+            in: site.layout == .hosts ? site.network.outside.space : nil)
+        process = try ChildProcess(executable, arguments, standardOutput: folder.path("log"), standardError: folder.path("log"))
     }
 
     /// The configuration that the manual prints.
@@ -83,4 +96,8 @@ final class HAProxy: Sendable {
         return section.split(separator: "\n", omittingEmptySubsequences: false).filter { $0.isEmpty || $0.hasPrefix("    ") }
             .map { $0.dropFirst(4) + "\n" }.joined()
     }
+}
+
+extension Trait where Self == ConditionTrait {
+    static var needsHAProxy: Self { .enabled("needs the package haproxy") { await HAProxy.isAvailable } }
 }

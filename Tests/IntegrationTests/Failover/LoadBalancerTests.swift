@@ -3,13 +3,10 @@ import TestSupport
 import Testing
 
 extension IntegrationTests.LongFailover {
-    @Test("clients of a load balancer that is configured as in the manual are at the new primary within a second")
+    @Test("clients of a load balancer that is configured as in the manual are at the new primary within a second", .needsHAProxy)
     func balancer() async throws {
         let servers = try await Site.forFailover()
-        guard let balancer = try await HAProxy.start(for: servers) else {
-            print("HAProxy cannot be installed: its configuration was not tested")
-            return
-        }
+        let balancer = try await HAProxy.start(for: servers)
         // The balancer asks the nodes which server is the primary. If one of the nodes dies, connections to the primary must stay open.
         async let session = MySQLServer.run("SELECT SLEEP(5)", at: balancer.primaryPort)
         let leader = try await servers.cluster.waitForLeader()

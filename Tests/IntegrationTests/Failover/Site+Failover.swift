@@ -19,18 +19,18 @@ extension Site {
     ///   - options: more options for each server.
     ///   - firstOptions: more options for db1.
     ///   - nodeFlags: more options for each node.
+    ///   - ownFlags: more options for the node of this name.
     ///   - lastStep: the leader ends its process as soon as it has committed this step.
     ///   - isRegistered: whether the servers are registered with the cluster. If not, db1 is its upstream, and the others are replicas.
     static func forFailover(
         count: Int = 2, release: MySQLRelease = .default, layout: Layout = .linked, options: [String] = [], firstOptions: [String] = [],
-        nodeFlags: [String] = [], lastStep: String? = nil, isRegistered: Bool = true
+        nodeFlags: [String] = [], ownFlags: (String) -> [String] = { _ in [] }, lastStep: String? = nil, isRegistered: Bool = true
     ) async throws -> Site {
         let required = ["--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
         let options = required + ["--binlog-row-metadata=FULL"] + options
         let site = try await Site(
             (1...count).map { ("db\($0)", $0 == 1 ? options + firstOptions : options) }, release: release, layout: layout,
-            as: failoverAccount,
-            flags: nodeFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep])
+            as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep])
         try await site.primary.execute(
             """
             CREATE USER \(site.account.name) IDENTIFIED BY '\(site.account.password)'; \(failoverGrants);

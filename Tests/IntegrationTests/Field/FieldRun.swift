@@ -5,9 +5,6 @@ import Testing
 /// Carries out a plan on real servers: sets them up as the manual says, changes their settings, and causes the fault. After each of these, the
 /// user must get back to a healthy status that the judge agrees with.
 struct FieldRun {
-    /// How many plans run at the same time. A run mostly waits.
-    private static let parallel = ProcessInfo.processInfo.environment["KINGBUS_PARALLEL"].flatMap { Int($0) } ?? 3
-
     private let plan: FieldPlan
     private let site: Site
     private let load: FieldLoad
@@ -17,7 +14,7 @@ struct FieldRun {
     static func run(_ plans: [FieldPlan]) async {
         await withTaskGroup(of: Void.self) { group in
             for (index, plan) in plans.enumerated() {
-                if index >= parallel { await group.next() }
+                if index >= parallelPlans { await group.next() }
                 group.addTask { await report(plan) }
             }
         }

@@ -5,6 +5,9 @@ import Synchronization
 final class Journal: Sendable {
     fileprivate let lines = Mutex<[String]>([])
     fileprivate let began = ContinuousClock.now
+
+    /// Returns the lines, and removes them.
+    func takeLines() -> [String] { lines.withLock { exchange(&$0, with: []) } }
 }
 
 extension Site {

@@ -49,13 +49,15 @@ final class Site: Sendable {
     ///   - nodes: 1 to 3.
     ///   - isStandalone: whether the only node starts without a list of members and without a secret.
     ///   - flags: more flags for each node.
+    ///   - ownFlags: more flags for the node of this name.
     ///   - environment: more variables for each node.
     ///   - stallsDisks: whether the test can stall the disks of the nodes with ``disk``.
     ///   - place: where the nodes can keep an archive.
     init(
         _ plans: [(name: String, options: [String])], release: MySQLRelease = .default, layout: Layout = .loopback, nodes: Int = 3,
         isStandalone: Bool = false, as account: MySQLServer.Account = MySQLServer.Account(), flags: [String] = [],
-        environment: [String: String?] = [:], stallsDisks: Bool = false, place: ArchivePlace? = nil
+        ownFlags: (String) -> [String] = { _ in [] }, environment: [String: String?] = [:], stallsDisks: Bool = false,
+        place: ArchivePlace? = nil
     ) async throws {
         var network: NamespaceNetwork?
         if layout != .loopback, layout != .linked {
@@ -71,7 +73,7 @@ final class Site: Sendable {
         cluster = try NodeCluster(
             count: nodes, isStandalone: isStandalone, in: network, opensAdminPorts: layout == .hosts,
             upstreamPort: layout == .linked ? links[0].port : servers[0].port, of: machines[0]?.address ?? "127.0.0.1", as: account,
-            flags: flags, environment: { name in environment.merging(disk?.environment(of: name) ?? [:]) { $1 } })
+            flags: flags, ownFlags: ownFlags, environment: { name in environment.merging(disk?.environment(of: name) ?? [:]) { $1 } })
         folder = try TemporaryFolder("site")
         self.layout = layout
         self.servers = servers
@@ -148,12 +150,28 @@ final class Site: Sendable {
         return "mysql://\(user)@\(host):\(layout == .linked ? link(to: name).port : self[name].port)"
     }
 
+    /// The IP address at which clients reach a server.
+    func address(of name: String) -> String { layout == .hosts ? network.members[index(of: name)].address : "127.0.0.1" }
+
     /// Runs statements as a client of an application does. Unlike ``MySQLServer/query(_:as:within:)``, it meets the faults of a host's network.
     ///
     /// - Parameter user: one without a password.
     func query(_ sql: String, at name: String, as user: String, within deadline: Duration) async throws -> [[String]] {
-        let host = layout == .hosts ? network.members[index(of: name)].address : "127.0.0.1"
-        return try await MySQLServer.run(sql, as: user, at: self[name].port, of: host, from: namespaces?.outside.space, within: deadline)
+        try await MySQLServer.run(
+            sql, as: user, at: self[name].port, of: address(of: name), from: namespaces?.outside.space, within: deadline)
+    }
+
+    /// Runs statements as a client of a load balancer does. The balancer runs on the machine of the clients.
+    ///
+    /// - Returns: the name of the server that has answered, and the rows.
+    func query(
+        _ sql: String, through port: Int, as user: String, within deadline: Duration
+    ) async throws -> (server: String, rows: [[String]]) {
+        let rows = try await MySQLServer.run("SELECT @@port; \(sql)", as: user, at: port, from: namespaces?.outside.space, within: deadline)
+        guard let server = servers.first(where: { "\($0.port)" == rows.first?.first }) else {
+            throw CommandFailed(description: "the load balancer leads to an unknown server")
+        }
+        return (server.name, Array(rows.dropFirst()))
     }
 
     private func part<Part>(_ part: Part?, _ name: String) -> Part {

@@ -4,7 +4,7 @@ struct Writer: Sendable {
         case server(String)
         /// The server that the nodes report as the primary.
         case primary
-        /// The port of a load balancer on 127.0.0.1.
+        /// The port of a load balancer on the machine of the clients.
         case balancer(Int)
     }
 

@@ -10,6 +10,7 @@ import Testing
 final class WritingClients: Sendable {
     struct Commit {
         let server: String
+        let isThroughBalancer: Bool
         let sent: ContinuousClock.Instant
         let reported: ContinuousClock.Instant
         /// The first value that its statements have returned.
@@ -96,7 +97,7 @@ final class WritingClients: Sendable {
                     Issue.record(error, "a client's transaction has failed")
                     return
                 }
-                pause = Self.retryPause
+                pause = max(pause, Self.retryPause)
             }
             if pause > .zero { try? await Task.sleep(for: pause) }
         }
@@ -117,7 +118,7 @@ final class WritingClients: Sendable {
             let (server, value) = try await run(writer.transaction(number), at: name, as: writer)
             state.withLock { state in
                 guard let sent = state.waiting.removeValue(forKey: number)?.sent else { return }
-                state.commits.append(Commit(server: server, sent: sent, reported: .now, value: value))
+                state.commits.append(Commit(server: server, isThroughBalancer: name == nil, sent: sent, reported: .now, value: value))
                 state.reported[number] = server
             }
             return nil
@@ -133,11 +134,8 @@ final class WritingClients: Sendable {
     private func run(_ sql: String, at name: String?, as writer: Writer) async throws -> (server: String, value: String?) {
         if let name { return (name, try await site.query(sql, at: name, as: writer.user, within: writer.timeout).first?.first) }
         guard case .balancer(let port) = writer.target else { preconditionFailure("a client needs a server or a load balancer") }
-        let rows = try await MySQLServer.run("SELECT @@port; \(sql)", as: writer.user, at: port, within: writer.timeout)
-        guard let server = site.servers.first(where: { "\($0.port)" == rows.first?.first }) else {
-            throw CommandFailed(description: "the load balancer leads to an unknown server")
-        }
-        return (server.name, rows.dropFirst().first?.first)
+        let (server, rows) = try await site.query(sql, through: port, as: writer.user, within: writer.timeout)
+        return (server, rows.first?.first)
     }
 
     // MARK: - What was reported

@@ -52,8 +52,20 @@ final class NamespaceNetwork: Sendable {
 
     /// Gives a member's network these faults and no others, all at the same moment.
     func apply(_ faults: [NetworkFault], to member: Int) async throws {
-        let rules = ["*filter"] + faults.flatMap(\.rules) + ["COMMIT"]
-        try await members[member].space.run("iptables-restore <<'END'\n\(rules.joined(separator: "\n"))\nEND")
+        try await load(faults.flatMap(\.rules), at: member)
+    }
+
+    /// Gives a member's network these faults while `body` runs, in addition to its other ones.
+    func with(_ faults: [NetworkFault], at member: Int, during body: () async throws -> Void) async throws {
+        let rules = faults.flatMap(\.rules)
+        try await load(rules, at: member, options: "--noflush")
+        try await body()
+        try await load(rules.map { $0.replacing("-A ", with: "-D ") }, at: member, options: "--noflush")
+    }
+
+    private func load(_ rules: [String], at member: Int, options: String = "") async throws {
+        let table = (["*filter"] + rules + ["COMMIT"]).joined(separator: "\n")
+        try await members[member].space.run("iptables-restore --wait \(options) <<'END'\n\(table)\nEND")
     }
 }
 

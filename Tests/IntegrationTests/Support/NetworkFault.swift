@@ -12,6 +12,8 @@ enum NetworkFault: Equatable {
     case primaryRefuses
     /// This many of a thousand packets that the member receives are lost.
     case loss(perMille: Int)
+    /// The member receives nothing from this address for this TCP port. Nil stands for all. With a port, the member's own connections still work.
+    case drop(from: String? = nil, port: Int? = nil)
 
     /// The rules of the firewall, in the format of iptables-restore.
     var rules: [String] {
@@ -24,6 +26,8 @@ enum NetworkFault: Equatable {
         case .primaryRefuses: return ["-A OUTPUT -o eth0 -d \(NamespaceNetwork.outsideAddress) -p tcp -j REJECT --reject-with tcp-reset"]
         case .loss(let perMille):
             return ["-A INPUT -i eth0 -m statistic --mode random --probability \(Double(perMille) / 1000) -j DROP"]
+        case .drop(let address, let port):
+            return ["-A INPUT -i eth0 \(address.map { "-s \($0) " } ?? "")\(port.map { "-p tcp --dport \($0) " } ?? "")-j DROP"]
         }
     }
 }

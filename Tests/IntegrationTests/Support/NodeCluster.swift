@@ -163,16 +163,19 @@ final class NodeCluster: Sendable {
 
     /// Runs kingbus-ctl with the addresses of the running nodes, whatever its exit status.
     func tryControl(
-        _ arguments: [String], environment: [String: String?] = [:], within deadline: Duration = .seconds(120)
+        _ arguments: [String], on machine: NamespaceNetwork.Machine? = nil, environment: [String: String?] = [:],
+        within deadline: Duration = .seconds(120)
     ) async throws -> CommandResult {
-        let (executable, words) = try controlCommand(arguments)
+        let (executable, words) = try controlCommand(arguments, on: machine)
         return try await Command.run(executable, words, environment: environment, within: deadline)
     }
 
     /// The program and the arguments that run kingbus-ctl with the addresses of the running nodes.
-    func controlCommand(_ arguments: [String]) throws -> (String, [String]) {
-        let addresses = running.map(\.adminURL).joined(separator: ",")
-        return NetworkNamespace.command(try Repository.program("kingbus-ctl"), arguments + ["--admin", addresses], in: space)
+    ///
+    /// - Parameter machine: where it runs, if not on the machine of the clients.
+    func controlCommand(_ arguments: [String], on machine: NamespaceNetwork.Machine? = nil) throws -> (String, [String]) {
+        let words = arguments + ["--admin", running.map(\.adminURL).joined(separator: ",")]
+        return NetworkNamespace.command(try Repository.program("kingbus-ctl"), words, in: machine?.space ?? space)
     }
 
     /// The ends of all logs, for messages.
