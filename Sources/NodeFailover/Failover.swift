@@ -24,6 +24,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var status = FailoverStatus()
         /// See ``Failover/missedCandidates``.
         var lacksCandidate = false
+        /// Whether a change of the primary is under way, or the hook runs.
+        var isChanging = false
         /// What ends each task that runs.
         var tasks: [ObjectIdentifier: Stopper] = [:]
         var endedTasks: [EndedTask] = []
@@ -125,6 +127,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         return committed.snapshot.state.settings.failover.servers.filter { $0.priority > 0 && silent.contains($0.name) }.map(\.name)
     }
 
+    /// Whether a transfer of the leadership would interrupt a change of the primary, a task at a server, or the hook.
+    package var isBusy: Bool { monitor.locked { shared.isChanging || !shared.tasks.isEmpty } }
+
     /// What this node can tell a load balancer about a server now.
     package func healthCheck(of name: String) -> HealthCheck {
         // Take the answers first, so that they do not look older than they are.
@@ -209,6 +214,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             guard role.isLeader else { continue }
             // One decision often allows the next at once.
             while decide(in: role.term) || tendHooks(in: role.term) {}
+            let step = committed.snapshot.state.settings.failover.primary?.step ?? .open
+            let isChanging = step != .open || hooks.wanted.contains { hookRunner?.isRunning($0) == true }
+            monitor.locked { shared.isChanging = isChanging }
         }
     }
 

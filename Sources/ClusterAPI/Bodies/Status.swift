@@ -29,7 +29,7 @@ package struct StatusAnswer: APIObject {
     package var purgedGTIDSet: String
     @Field("What needs attention. Empty if nothing does.")
     package var alerts: [AlertAnswer]
-    @Field("Only if there are any: risks that follow from how the cluster is set up. They do not make it degraded.", .occasional)
+    @Field("Only if there are any: risks that follow from the set-up or a maintenance. They do not make it degraded.", .occasional)
     package var warnings: [String]?
     @Field("The cluster's members.")
     package var members: [MemberStatus]

@@ -12,7 +12,7 @@ extension FailoverDecision {
 
     var next: Action {
         // This ends only a session of Kingbus, so maintenance does not forbid it.
-        if let name = view.unsettled.filter({ view.running[$0] == nil && !view.backingOff.contains($0) }).min() {
+        if let name = view.unsettled.keys.filter({ view.running[$0] == nil && !view.backingOff.contains($0) }).min() {
             return .perform(.endEarlierTask, on: name)
         }
         guard let primary = view.settings.primary, primary.step == .open else { return wanted }

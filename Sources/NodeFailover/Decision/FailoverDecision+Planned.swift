@@ -65,7 +65,7 @@ extension FailoverDecision {
     /// The next step on the way back, if the change would only wait; otherwise `action`.
     func goBack(insteadOf action: Action) -> Action {
         guard case .wait = action, !view.waitsForHook, let primary = view.settings.primary, let name = wayBack,
-            let former = view.settings[name]
+            let former = view.settings[name], !view.failed.contains(name), serversWithClients.isEmpty
         else { return action }
         // A chosen server that accepts writes may have clients.
         if primary.step == .chosen, primary.server == name || isPromotedByHand(primary.server) { return action }

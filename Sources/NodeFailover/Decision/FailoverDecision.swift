@@ -46,8 +46,9 @@ package struct FailoverDecision {
         var stepAge = 0.0
         /// The time since this leader closed the primary in a planned change, in seconds; nil if the last change was another one.
         var plannedAge: Double?
-        /// The servers that are not in ``facts`` because a session that is not a running task holds the ``TaskLock`` there.
-        var unsettled: Set<String> = []
+        /// The answers that are not in ``facts`` because a session that is not a running task holds the ``TaskLock`` there. They can show a danger,
+        /// but never prove that something is safe.
+        var unsettled: [String: ObservedServer] = [:]
         /// The replicas whose source could not be changed. Kingbus may have left their receiver stopped.
         var unmoved: Set<String> = []
         /// The servers that answer, but at which a new login fails. Every task needs one.
@@ -186,6 +187,8 @@ package struct FailoverDecision {
 
     /// Whether a primary is needed, and this node knows no server that can become it.
     var lacksCandidate: Bool {
+        // A server that has not answered since its last task is no reason to look for another leader.
+        guard view.outdated.isSubset(of: view.backingOff) else { return false }
         guard view.settings.openPrimary != nil else { return view.settings.primary != nil && candidates(besides: []).isEmpty }
         return view.isPrimaryOverdue && reasonNotToReplace == nil && automaticCandidates.isEmpty
     }
@@ -205,8 +208,8 @@ package struct FailoverDecision {
     /// - Returns: nil if there is nothing to do.
     private func keepOpen(_ primary: PrimaryStep) -> Action? {
         let name = primary.server
-        guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
         if isPrimaryStuck, let action = replace(because: .stuck) { return action }
+        guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
         guard !view.backingOff.contains(name), view.running[name] == nil else { return nil }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
@@ -270,7 +273,8 @@ package struct FailoverDecision {
     /// The replicas that accept writes. Former primaries are not among them: their commits wait, and Kingbus closes them.
     private func writableServers(besides excluded: Set<String>) -> [String] {
         view.settings.servers.filter {
-            !excluded.contains($0.name) && [.member, .held].contains($0.standing) && observed($0.name)?.isReadOnly == false
+            !excluded.contains($0.name) && [.member, .held].contains($0.standing)
+                && (observed($0.name) ?? view.unsettled[$0.name])?.isReadOnly == false
         }
         .map(\.name)
     }
@@ -282,6 +286,9 @@ package struct FailoverDecision {
 
     private func staysWritable(_ name: String) -> Bool { isPromotedByHand(name) || view.isLeftAlone(name) }
 
+    /// The writable replicas that have commits which the cluster does not have.
+    var serversWithClients: [String] { writableServers(besides: []).filter { observed($0)?.executed.isSubset(of: view.log) != true } }
+
     /// Why a server could not be opened after the primary is closed, as a clause; nil if nothing outside it prevents that. Every way to close a
     /// primary asks this first.
     ///
@@ -292,8 +299,9 @@ package struct FailoverDecision {
 
     /// What must happen before a server is opened; nil if no other one accepts writes.
     private func closeOthers(besides name: String) -> Action? {
-        // Going back only restores what was there seconds ago.
-        guard let other = writableServers(besides: [name]).first(where: { name != wayBack || !staysWritable($0) }) else { return nil }
+        // Going back only restores what was there seconds ago, unless clients have moved to the other server since.
+        let isBack = name == wayBack && serversWithClients.allSatisfy { $0 == name }
+        guard let other = writableServers(besides: [name]).first(where: { !isBack || !staysWritable($0) }) else { return nil }
         guard staysWritable(other) || view.backingOff.contains(other) else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
         }

@@ -65,8 +65,12 @@ struct FailoverMemory: Sendable {
         let answering = Set(view.facts.keys)
         view.facts = view.facts.filter { name, _ in answers[name].map { $0.askedAt > max(beganAt, changedAt[name] ?? beganAt) } ?? false }
         // While a task runs, the holder is its own session.
-        view.unsettled = Set(view.facts.keys.filter { answers[$0]?.hasTask == true && running[$0] ?? .endEarlierTask == .endEarlierTask })
-        view.facts = view.facts.filter { !view.unsettled.contains($0.key) }
+        view.unsettled = view.facts.filter { name, _ in
+            answers[name]?.hasTask == true && running[name] ?? .endEarlierTask == .endEarlierTask
+        }
+        view.facts = view.facts.filter { view.unsettled[$0.key] == nil }
+        // That session may be ended between two statements that change the source.
+        unmoved.formUnion(view.unsettled.filter { $0.value.channel?.isApplying == true }.keys)
         wasLeaving = step.step == .leaving && view.facts[step.server]?.isSuperReadOnly == true
         view.plannedAge = plannedAt.map { Double((now - $0).nanoseconds) / 1e9 }
         unmoved = unmoved.filter { view.facts[$0]?.channel?.isReceiving != true || answers[$0]?.hasTask == true }

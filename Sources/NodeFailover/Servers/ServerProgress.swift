@@ -31,6 +31,9 @@ package struct ServerProgress: Hashable, Sendable {
 
     /// False if ``behindSeconds`` may be too low, because the node's log was old or could not be searched.
     private var isBehindKnown = true
+    /// The last lag that was found, in seconds.
+    private var foundAge: UInt64?
+    private var foundAgeAt = NIODeadline.uptimeNanoseconds(0)
     /// The log at the last answer; nil if that log was not current.
     private var lastRequired: GTIDSet?
     private var lastAnswerAt = NIODeadline.uptimeNanoseconds(0)
@@ -79,7 +82,10 @@ package struct ServerProgress: Hashable, Sendable {
         gap = stalledSeconds >= Self.stuckSeconds && isIdle && hasLater ? missing : gap.intersection(missing)
 
         let keepsUp = now - lastAnswerAt <= Self.maxPause && lastRequired?.isSubset(of: facts.executed) == true
-        let age = missing.isEmpty || keepsUp ? 0 : log.ageOfFirst(required.subtracting(facts.executed))
+        let found = missing.isEmpty || keepsUp ? 0 : log.ageOfFirst(required.subtracting(facts.executed))
+        if let found { (foundAge, foundAgeAt) = (found, now) }
+        // One slow search must not take a replica out of the load balancer. Its lag cannot grow faster than the time.
+        let age = foundAge.flatMap { seconds(since: foundAgeAt) < Self.stuckSeconds ? $0 + seconds(since: foundAgeAt) : nil }
         (behindSeconds, isBehindKnown) = (max(behindSeconds, age ?? 0), log.isCurrent && age != nil)
         (lastRequired, lastAnswerAt) = (log.isCurrent ? required : nil, now)
 

@@ -36,7 +36,14 @@ package struct StatusAPI: StatusBackend {
             alerts: observer.allAlerts(view), members: view.members,
             upstream: view.upstream, replicas: view.replicas, refused: view.refused)
         answer.maintenance = state.settings.failover.maintenanceStatuses(at: UnixTime.now.seconds)
-        answer.warnings = view.zoneWarning(serverZones: state.settings.failover.servers.map(\.zone)).map { [$0] }
+        let failover = state.settings.failover
+        let suspension = failover.isAutomatic ? failover.maintenanceOfPrimary(at: UnixTime.now.seconds) : nil
+        let warnings = [
+            view.zoneWarning(serverZones: failover.servers.map(\.zone)),
+            suspension.map { "a primary that fails now is not replaced, because \($0.subject) is in maintenance" },
+        ]
+        .compactMap(\.self)
+        answer.warnings = warnings.isEmpty ? nil : warnings
         answer.goneReplicas = sampler.goneReplicas(view, state)
         answer.archive = observer.archiveOverview(view)?.answer
         return answer

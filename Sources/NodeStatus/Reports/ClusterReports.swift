@@ -12,6 +12,8 @@ package final class ClusterReports: Sendable {
     package static let maxSilence = TimeAmount.seconds(3)
     /// Older reports are deleted. Their senders may not be members any more.
     private static let maxAge = TimeAmount.hours(1)
+    /// For a node that is more reports behind than this, the log's age is too high.
+    private static let maxEarlierReports = 16
 
     package struct Heard: Sendable {
         package var report: ClusterReport
@@ -20,13 +22,22 @@ package final class ClusterReports: Sendable {
         var isConnected = true
         /// Since when its reports have come without a pause; nil for a long time.
         var since: NIODeadline?
-        /// When it sent the last earlier report whose entries this node had applied by the next one.
-        var matchedAt: NIODeadline?
+        /// Its earlier reports, oldest first, from the last one whose entries this node has applied.
+        var earlier: [(appliedIndex: UInt64, at: NIODeadline)] = []
 
         func isFresh(_ now: NIODeadline) -> Bool { now - at <= ClusterReports.maxSilence }
 
         /// The last time at which the member had no entry after `applied`; nil if none is known.
-        fileprivate func lastMatch(with applied: UInt64) -> NIODeadline? { report.appliedIndex <= applied ? at : matchedAt }
+        fileprivate func lastMatch(with applied: UInt64) -> NIODeadline? {
+            report.appliedIndex <= applied ? at : earlier.last { $0.appliedIndex <= applied }?.at
+        }
+
+        /// The value of ``earlier`` for the next report.
+        fileprivate func history(with applied: UInt64) -> [(appliedIndex: UInt64, at: NIODeadline)] {
+            let all = earlier + [(report.appliedIndex, at)]
+            let kept = all[(all.lastIndex { $0.appliedIndex <= applied } ?? 0)...]
+            return Array(kept.prefix(1) + kept.dropFirst().suffix(ClusterReports.maxEarlierReports))
+        }
     }
 
     private let reports = Mutex<[MemberID: Heard]>([:])
@@ -46,7 +57,7 @@ package final class ClusterReports: Sendable {
             reports = reports.filter { now - $0.value.at <= Self.maxAge }
             let last = reports[member]
             reports[member] = Heard(
-                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, matchedAt: last?.lastMatch(with: applied))
+                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, earlier: last?.history(with: applied) ?? [])
         }
         return report
     }

@@ -81,11 +81,10 @@ final class Target {
         }
     }
 
-    /// - Throws: if the server has no session with this id, or is ending it.
+    /// - Throws: unless the session with this id holds the lock of the nodes' tasks. After a restart, another session may have the id.
     func checkSession(_ id: UInt64) throws(ToolError) {
-        guard try query("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = \(id) AND COMMAND <> 'Killed'").rows.isEmpty else {
-            return
-        }
+        let isHolder = "ID = \(id) AND COMMAND <> 'Killed' AND IS_USED_LOCK('kingbus.change') = \(id)"
+        guard try query("SELECT 1 FROM information_schema.PROCESSLIST WHERE \(isHolder)").rows.isEmpty else { return }
         throw ToolError(.unreachable, file: connection.endpoint, "the session \(id), which has started the undoing, has ended")
     }
 

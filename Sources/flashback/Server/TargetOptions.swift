@@ -40,7 +40,7 @@ struct TargetOptions: ParsableArguments {
     var targetUuid: String?
 
     /// For a node. It may have been paused, so that the next leader has ended its session and made the server the primary again.
-    @Option(help: ArgumentHelp("With --rewind: refuse to begin if this session of the server has ended.", visibility: .private))
+    @Option(help: ArgumentHelp("With --rewind: refuse to begin unless this session still holds the nodes' lock.", visibility: .private))
     var whileSession: UInt64?
 
     /// The server's URL.

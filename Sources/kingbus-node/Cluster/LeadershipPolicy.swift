@@ -45,7 +45,7 @@ final class LeadershipPolicy: Sendable {
     /// Transfers leadership to ``ClusterView/preferredLeader(primaryZone:)``, once its log is complete.
     func preferLeader() {
         let role = consensus.currentRole
-        guard role.isLeader, leaderPreference.withLock({ $0.isDue(inTerm: role.term, at: .now()) }),
+        guard role.isLeader, !failover.isBusy, leaderPreference.withLock({ $0.isDue(inTerm: role.term, at: .now()) }),
             let target = observer.clusterView().preferredLeader(
                 primaryZone: consensus.committed.snapshot.state.settings.failover.openPrimary?.zone ?? "")
         else { return }

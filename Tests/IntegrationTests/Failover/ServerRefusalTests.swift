@@ -120,6 +120,12 @@ extension IntegrationTests {
             try await requests.expect("no_candidate", "db2: its priority is 0", "POST", "/v1/failover")
             try await requests.node.change("POST", "/v1/servers", Self.addition("db2", second, account.name, account.password))
 
+            // Unlike the requests of this test, kingbus-ctl names its user.
+            try await servers.insist("maintenance", "on", "db2", "--for", "2h", "--reason", "new disks")
+            let shorter = #"{"server":"db2","duration":"1m","reason":"a restart"}"#
+            try await requests.expect("maintenance_exists", "new disks", "PUT", "/v1/maintenance", shorter)
+            try await servers.insist("maintenance", "off", "db2")
+
             // db2 does not apply the new row, so the change takes some seconds.
             try await servers["db2"].execute("STOP REPLICA SQL_THREAD")
             try await servers["db1"].execute("INSERT INTO safe.t VALUES (1, 0)")

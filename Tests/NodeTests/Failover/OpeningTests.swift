@@ -66,7 +66,9 @@ struct OpeningTests {
     }
 
     @Test func `a planned change that cannot end goes back, but not after a person could have stepped in`() {
-        func next(after seconds: Double, _ change: (inout ClusterSettings) -> Void = { _ in }) -> FailoverDecision.Action {
+        func next(after seconds: Double, hasClients: Bool = false, _ change: (inout ClusterSettings) -> Void = { _ in })
+            -> FailoverDecision.Action
+        {
             Self.next {
                 Self.chosen(.request)(&$0)
                 _ = $0.setStanding(.member, of: "db1")
@@ -76,11 +78,14 @@ struct OpeningTests {
                 (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
                 Self.takeOut("db3", &view)
                 view.backingOff = ["db3"]
+                if hasClients { view.facts["db3"]!.executed.formUnion(ServerSamples.set("db3:1")) }
             }
         }
         let waiting = FailoverDecision.Action.wait(for: "db3 to become read-only")
         #expect([4, 5, 20].map { next(after: $0) } == [waiting, .change(.choose("db1")), waiting])
         #expect(next(after: 6) { _ = $0.choosePrimary("db1", of: 2, at: 1) } == .change(.open("db1")))
+        #expect(next(after: 6, hasClients: true) != .change(.choose("db1")))
+        #expect(next(after: 6, hasClients: true) { _ = $0.choosePrimary("db1", of: 2, at: 1) } != .change(.open("db1")))
     }
 
     @Test func `a second person is told that a change is under way`() {

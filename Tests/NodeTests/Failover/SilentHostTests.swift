@@ -144,6 +144,8 @@ struct SilentHostTests {
             reports.take(report.encoded(), from: memberID(ClusterFixture.member("n2")), applied: 40, at: Self.time(second * 1000))
         }
         #expect(age(at: 10) == 9)
+        applied = 50
+        #expect(age(at: 10) == 8)
         applied = 60
         #expect(age(at: 10) == 7)
     }
