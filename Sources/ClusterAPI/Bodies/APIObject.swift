@@ -30,15 +30,23 @@ package struct NoParameters: RequestParameters {
     package init() {}
 }
 
+/// The fields of each type. Reflection is slow, and the members exchange objects every second.
+private let knownFields = Mutex<[ObjectIdentifier: [FieldDeclaration]]>([:])
+
 extension APIObject {
     /// The fields, in the order of their declarations.
-    package static var fields: [FieldDeclaration] { Self().properties.compactMap { $0.field.declaration(label: $0.label) } }
+    package static var fields: [FieldDeclaration] {
+        if let known = knownFields.withLock({ $0[ObjectIdentifier(Self.self)] }) { return known }
+        let fields = Self().properties.compactMap { $0.field.declaration(label: $0.label) }
+        knownFields.withLock { $0[ObjectIdentifier(Self.self)] = fields }
+        return fields
+    }
 
     /// - Throws: `DecodingError` if a field that is not optional is missing, or a value has another type.
     package init(from decoder: any Decoder) throws {
         self.init()
         let container = try decoder.container(keyedBy: FieldKey.self)
-        for (label, field) in properties { try field.decode(from: container, label: label) }
+        for (declaration, property) in zip(Self.fields, properties) { try property.field.decode(from: container, as: declaration) }
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -60,7 +68,7 @@ extension APIObject {
 }
 
 /// What the declaration of a ``Field`` states.
-package struct FieldDeclaration {
+package struct FieldDeclaration: @unchecked Sendable {  // `type` is used only to decode values that are Sendable.
     /// When an answer has the key of an optional field.
     package enum Presence: Sendable {
         /// Always, with null for nil.
@@ -152,7 +160,7 @@ extension Field: CustomDebugStringConvertible {
 private protocol AnyField {
     /// Nil after the field was set.
     func declaration(label: String) -> FieldDeclaration?
-    func decode(from container: KeyedDecodingContainer<FieldKey>, label: String) throws
+    func decode(from container: KeyedDecodingContainer<FieldKey>, as declaration: FieldDeclaration) throws
     func encode(to container: inout KeyedEncodingContainer<FieldKey>, key: String, writesNil: Bool) throws
 }
 
@@ -165,13 +173,13 @@ extension Field: AnyField {
             isOptional: optional != nil)
     }
 
-    fileprivate func decode(from container: KeyedDecodingContainer<FieldKey>, label: String) throws {
-        guard case .declared(let declared) = storage else { preconditionFailure("init() has set \(label)") }
-        let key = FieldKey(stringValue: declared.key(for: label))
+    fileprivate func decode(from container: KeyedDecodingContainer<FieldKey>, as declaration: FieldDeclaration) throws {
+        guard case .declared(let declared) = storage else { preconditionFailure("init() has set \(declaration.key)") }
+        let key = FieldKey(stringValue: declaration.key)
         var value: Value?
-        if let optional = Value.self as? any OptionalValue.Type {
-            guard container.contains(key), try optional.wrapped is any NullValue.Type || !container.decodeNil(forKey: key) else { return }
-            value = try container.decode(optional.wrapped, forKey: key) as? Value
+        if declaration.isOptional {
+            guard container.contains(key), try !container.decodeNil(forKey: key) || declaration.type is any NullValue.Type else { return }
+            value = try container.decode(declaration.type, forKey: key) as? Value
         } else {
             value = try container.decode(Value.self, forKey: key)
         }
