@@ -5,6 +5,7 @@ import LogStore
 import NodeAdmin
 import NodeBase
 import NodeConsensus
+import NodeFailover
 
 /// The state of the cluster and of this node, for the API.
 package struct StatusAPI: StatusBackend {
