@@ -76,8 +76,11 @@ extension FailoverDecision {
         guard case .choose(let name) = change, let primary = view.settings.primary else { return nil }
         let givenUp = primary.step == .chosen && primary.server != name ? [primary.server] : []
         let reason = reasonToPrefer(name, besides: view.failed.union(givenUp))
+        let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToOpen($0) }.map { "; \(other): \($0)" } }
+            .joined()
         return HistoryEvent(
-            .chosen, "\(name) is chosen\(givenUp.map { " instead of \($0)" }.joined()): \(reason)", subject: name, from: primary.former,
+            .chosen, "\(name) is chosen\(givenUp.map { " instead of \($0)" }.joined()): \(reason)\(fault)", subject: name,
+            from: primary.former,
             to: name, cause: primary.cause)
     }
 }

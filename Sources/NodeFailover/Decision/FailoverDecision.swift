@@ -174,7 +174,7 @@ package struct FailoverDecision {
         switch primary.step {
         case .open:
             return keepOpen(primary) ?? reconcileReplicas() ?? reconcileEvents() ?? runningTask
-                ?? .wait(for: lacksCandidate ? Self.anyCandidate : "")
+                ?? .wait(for: lacksCandidate ? missingCandidate : "")
         case .leaving: return leave(primary)
         // If no other server is left, a former primary may become the primary again.
         case .closed:
@@ -184,6 +184,11 @@ package struct FailoverDecision {
     }
 
     static let anyCandidate = "a server that can become the primary"
+
+    /// What an automatic failover waits for. The other nodes show this text.
+    private var missingCandidate: String {
+        candidates(besides: primaryName).isEmpty ? Self.anyCandidate : "a server in the zone \(primaryZone) that can become the primary"
+    }
 
     /// Whether a primary is needed, and this node knows no server that can become it.
     var lacksCandidate: Bool {
@@ -326,13 +331,15 @@ package struct FailoverDecision {
         {
             return reconcileReplicas() ?? .wait(for: "\(name) to become read-only")
         }
+        // Its answer after a task is on its way. That it is missing says nothing against the server.
+        let isAsked = view.outdated.contains(name) && !view.failed.contains(name)
         let others = candidates(besides: view.failed.union([name]))
         if let adopted, adopted != name, let wait = waitForAdopted {
             return others.isEmpty ? reconcileReplicas() ?? wait : .change(.choose(adopted))
         }
         // A person has named another server while the change waited.
         if others.first == primary.target, self.facts[primary.target]?.isLocked == false,
-            !hasEverything(name) || isPromotedByHand(primary.target)
+            !hasEverything(name) && name != wayBack && !isAsked || isPromotedByHand(primary.target)
         {
             return .change(.choose(primary.target))
         }
@@ -340,7 +347,7 @@ package struct FailoverDecision {
         let isUsable = view.settings[name].map { reasonNotToOpen($0) == nil } ?? false
         // An adopted server has clients, so a task that failed there is tried again. It may only be one from before the adoption.
         if !isUsable || view.failed.contains(name) && !(name == primary.target && isPromotedByHand(name)) {
-            if facts == nil, !view.failed.contains(name), view.stepAge < Self.candidateTimeout { return .wait(for: name) }
+            if isAsked || facts == nil && !view.failed.contains(name) && view.stepAge < Self.candidateTimeout { return .wait(for: name) }
             if let other = others.first { return .change(.choose(other)) }
         }
         guard let facts, isUsable, !view.backingOff.contains(name) else {
@@ -351,6 +358,9 @@ package struct FailoverDecision {
         if facts.hasLock, facts.isReadOnly, view.plannedAge ?? .infinity >= Self.returnTimeout, !view.restored.contains(name) {
             let free = others.first { name != primary.target && hasEverything($0) && self.facts[$0]?.hasLock == false }
             return free.map { .change(.choose($0)) } ?? .perform(.endLocks, on: name)
+        }
+        if facts.isLocked, facts.isReadOnly, view.plannedAge ?? .infinity < Self.returnTimeout, name != wayBack {
+            return .wait(for: "the global read lock at \(name) to end")
         }
         guard view.required.isSubset(of: facts.executed) else {
             // Somebody has switched this on. The server applies nothing while it waits for ACKs.

@@ -14,6 +14,8 @@ package final class ClusterReports: Sendable {
     private static let maxAge = TimeAmount.hours(1)
     /// For a node that is more reports behind than this, the log's age is too high.
     private static let maxEarlierReports = 16
+    /// The reports that have waited during a pause arrive within this time.
+    private static let maxDrainTime = TimeAmount.milliseconds(900)
 
     package struct Heard: Sendable {
         package var report: ClusterReport
@@ -22,19 +24,24 @@ package final class ClusterReports: Sendable {
         var isConnected = true
         /// Since when its reports have come without a pause; nil for a long time.
         var since: NIODeadline?
+        /// When its first report after the last pause came.
+        var resumedAt: NIODeadline?
         /// Its earlier reports, oldest first, from the last one whose entries this node has applied.
         var earlier: [(appliedIndex: UInt64, at: NIODeadline)] = []
 
         func isFresh(_ now: NIODeadline) -> Bool { now - at <= ClusterReports.maxSilence }
 
+        /// Whether the report may have waited in a socket, while this node was paused or cut off. Then it is older than it looks.
+        private var isDelayed: Bool { resumedAt.map { at - $0 < ClusterReports.maxDrainTime } ?? false }
+
         /// The last time at which the member had no entry after `applied`; nil if none is known.
         fileprivate func lastMatch(with applied: UInt64) -> NIODeadline? {
-            report.appliedIndex <= applied ? at : earlier.last { $0.appliedIndex <= applied }?.at
+            report.appliedIndex <= applied && !isDelayed ? at : earlier.last { $0.appliedIndex <= applied }?.at
         }
 
         /// The value of ``earlier`` for the next report.
         fileprivate func history(with applied: UInt64) -> [(appliedIndex: UInt64, at: NIODeadline)] {
-            let all = earlier + [(report.appliedIndex, at)]
+            let all = isDelayed ? earlier : earlier + [(report.appliedIndex, at)]
             let kept = all[(all.lastIndex { $0.appliedIndex <= applied } ?? 0)...]
             return Array(kept.prefix(1) + kept.dropFirst().suffix(ClusterReports.maxEarlierReports))
         }
@@ -56,8 +63,10 @@ package final class ClusterReports: Sendable {
         reports.withLock { reports in
             reports = reports.filter { now - $0.value.at <= Self.maxAge }
             let last = reports[member]
+            let resumedAt = last?.isFresh(now) == false ? now : last?.resumedAt
             reports[member] = Heard(
-                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, earlier: last?.history(with: applied) ?? [])
+                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, resumedAt: resumedAt,
+                earlier: last?.history(with: applied) ?? [])
         }
         return report
     }

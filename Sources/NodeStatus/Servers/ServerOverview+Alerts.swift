@@ -176,7 +176,8 @@ extension ServerOverview {
             code: .noCandidate,
             message: "no server could take the place of \(primary.name) within seconds: "
                 + (others.isEmpty ? "no other one is registered" : reasons.joined(separator: "; ")),
-            hint: "If no other alert shows what to do, register another replica with kingbus-ctl servers add.")
+            hint: "If no other alert shows what to do, register another replica with kingbus-ctl servers add."
+                + (settings.policy.crossesZones ? "" : " Or allow other zones with kingbus-ctl failover settings --cross-zones."))
     }
 
     // MARK: - Any server

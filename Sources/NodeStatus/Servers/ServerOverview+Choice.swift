@@ -14,6 +14,16 @@ extension ServerOverview {
         return candidates.filter { $0 == primary.server } + candidates.filter { $0 != primary.server }
     }
 
+    /// The server that would be the next primary without a person's word.
+    var next: String? { settings.isAutomatic && settings.openPrimary != nil ? decision.automaticCandidates.first : successors.first }
+
+    /// Replaces ``choice(of:next:)`` if the best server is in a zone that an automatic failover may not enter; otherwise nil.
+    func zoneChoice(of server: RegisteredServer) -> String? {
+        guard next != successors.first, successors.contains(server.name) else { return nil }
+        return decision.zoneToStayIn(server)
+            ?? next.map { $0 == server.name ? "it is the best server in the zone \(server.zone)" : "\($0) comes first" }
+    }
+
     /// Why a server would be the next primary, or why not, as a clause.
     ///
     /// - Parameter next: the first of ``successors``.

@@ -24,18 +24,18 @@ package struct ServerOverview: Sendable {
 
     package var answer: ServersAnswer {
         let waitsFor = cluster.failover.waitsFor
-        let successors = successors
+        let (successors, next) = (successors, next)
         let servers = settings.servers.map { server in
             var status = status(server)
             status.zone = server.zone.isEmpty ? nil : server.zone
             status.isCandidate = successors.contains(server.name)
-            status.choice = isPrimary(server) ? nil : choice(of: server, next: successors.first)
+            status.choice = isPrimary(server) ? nil : zoneChoice(of: server) ?? choice(of: server, next: successors.first)
             return status
         }
         var answer = ServersAnswer(
             servers: servers, primary: PrimaryAnswer(settings), automatic: settings.isAutomatic, waitsFor: waitsFor.isEmpty ? nil : waitsFor
         )
-        answer.next = successors.first
+        answer.next = next
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
         answer.settings = FailoverSettingsAnswer(settings.policy)
         answer.maintenance = settings.maintenanceStatuses(at: view.now)

@@ -75,12 +75,12 @@ struct FailoverCommand: AsyncParsableCommand {
             if dryRun { return try await showPlan(client) }
             let begin = ContinuousClock.now
             let deadline = begin + (timeout?.duration ?? .seconds(60))
-            if away { try await handOverLeadership(client) }
+            let outcome = away ? try await prepareNodesForReboot(client) : .success
             let known = try await client.get("/v1/primary").decoded(PrimaryAnswer.self)
             if away, known.address.map(ThisMachine.has) != true {
                 let result = known.server.map { JSONResult(server: $0, epoch: known.epoch, seconds: 0) }
                 try print(result: result) { "no primary runs on this machine\n" }
-                return .success
+                return outcome
             }
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
             let answer = try await client.post("/v1/failover", request)
@@ -100,7 +100,7 @@ struct FailoverCommand: AsyncParsableCommand {
                 let text = "\(primary.name) is the primary" + (isChange ? "; the change took \(seconds) s\n" : " already\n")
                 Terminal.write(Array(text.utf8))
             }
-            return .success
+            return outcome
         }
 
         private func showPlan(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
@@ -114,16 +114,30 @@ struct FailoverCommand: AsyncParsableCommand {
         }
 
         /// Transfers leadership if the leader runs on this machine. Otherwise commits would wait for an election while the machine stops.
-        private func handOverLeadership(_ client: AdminClient) async throws(ClusterError) {
+        ///
+        /// - Returns: `degraded` if the nodes on the other machines are no majority.
+        private func prepareNodesForReboot(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
             let (here, elsewhere) = (
                 status.members.filter { ThisMachine.has($0.peer) }, status.members.filter { !ThisMachine.has($0.peer) }
             )
             let next = elsewhere.filter { $0.reachable && $0.role == .follower }.max { $0.matchIndex ?? 0 < $1.matchIndex ?? 0 }
-            guard here.contains(where: { $0.name == status.leader }), let next else { return }
-            do throws(ClusterError) { _ = try await client.post("/v1/leader/transfer", LeaderTransfer(to: next.name)) } catch {
-                warn("the leader stays on this machine: \(error)")
+            if here.contains(where: { $0.name == status.leader }), let next {
+                do throws(ClusterError) { _ = try await client.post("/v1/leader/transfer", LeaderTransfer(to: next.name)) } catch {
+                    warn("the leader stays on this machine: \(error)")
+                }
             }
+            guard let warning = Self.majorityWarning(members: status.members, leaving: here.map(\.name)) else { return .success }
+            warn(warning)
+            return .degraded
+        }
+
+        /// Nil if the reachable voters besides `leaving` are a majority, or no member leaves.
+        static func majorityWarning(members: [MemberStatus], leaving: [String]) -> String? {
+            let voters = members.filter { $0.role != .learner }
+            let left = voters.count { $0.reachable && !leaving.contains($0.name) }
+            guard !leaving.isEmpty, left <= voters.count / 2 else { return nil }
+            return "without this machine, only \(left) of \(voters.count) nodes work, and all commits wait until it is back"
         }
 
         /// The error if the change has not done what the user asked for; nil if it has.
@@ -246,10 +260,14 @@ struct FailoverProgress {
         if primary.epoch <= epoch, primary.step == .open {
             guard hasBegun || now - beganAt > Self.startTimeout else { return .waiting(for: reason) }
             let problems = answer.servers.first { $0.name == primary.server }?.problems ?? []
-            return .givenUp(because: ([reason] + problems.filter { !$0.hasPrefix("advice: ") }).joined(separator: "; "))
+            // The server's last answer may be from before it was opened again.
+            let causes = problems.filter { !$0.hasPrefix("advice: ") && !$0.hasPrefix("it is the primary, and read-only") }
+            return .givenUp(because: ([reason] + causes).joined(separator: "; "))
         }
         hasBegun = true
-        if let waitsFor = answer.waitsFor { reason = "it waited for \(waitsFor)" }
+        // After each task, the leader waits a moment for the old primary's answer. That must not replace the real reason.
+        let isMoment = primary.step == .leaving && answer.waitsFor == primary.server && reason.hasPrefix("it waited")
+        if let waitsFor = answer.waitsFor, !isMoment { reason = "it waited for \(waitsFor)" }
         return .waiting(for: reason)
     }
 }

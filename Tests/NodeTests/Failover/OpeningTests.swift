@@ -88,6 +88,19 @@ struct OpeningTests {
         #expect(next(after: 6, hasClients: true) { _ = $0.choosePrimary("db1", of: 2, at: 1) } != .change(.open("db1")))
     }
 
+    @Test(arguments: ["db1", "db3"])
+    func `a chosen server is not given up because its answer after a task is still missing`(_ name: String) {
+        let next = Self.next {
+            Self.chosen(.request)(&$0)
+            _ = $0.setStanding(.member, of: "db1")
+            _ = $0.choosePrimary(name, of: 2, at: 1)
+            _ = $0.setStanding(.member, of: "db2")
+        } seen: { view in
+            (view.plannedAge, view.stepAge, view.facts[name], view.outdated) = (9, 4, nil, [name])
+        }
+        #expect(next == .wait(for: name))
+    }
+
     @Test func `a second person is told that a change is under way`() {
         for change in [Self.leaving, Self.chosen(.request)] {
             let error = #expect(throws: AdminError.self) { try ServerSamples.overview(change).check(FailoverRequest(to: "db3")) }
@@ -106,7 +119,8 @@ struct OpeningTests {
         let before = ServerSamples.overview(zones)
         #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in the zone east"))
         let after = ServerSamples.overview(zones) { ($0.facts["db1"], $0.isPrimarySilent) = (nil, true) }
-        #expect(after.decision.next == .wait(for: "a server that can become the primary"))
+        #expect(after.decision.next == .wait(for: "a server in the zone east that can become the primary"))
+        #expect(before.next == nil && before.successors == ["db2", "db3"])
         #expect(try after.plan(for: FailoverRequest()).next == "db2")
         var settings = ServerSamples.settings(zones)
         settings.featureLevel = .five

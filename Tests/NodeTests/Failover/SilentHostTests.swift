@@ -148,5 +148,11 @@ struct SilentHostTests {
         #expect(age(at: 10) == 8)
         applied = 60
         #expect(age(at: 10) == 7)
+        // After a pause of this node, the first reports are old ones from its socket.
+        for (second, expected) in [(20, 17.0), (21, 0)] {
+            reports.take(ClusterFixture.report("n2").encoded(), from: memberID(ClusterFixture.member("n2")), at: Self.time(second * 1000))
+            applied = .max
+            #expect(age(at: second) == expected)
+        }
     }
 }
