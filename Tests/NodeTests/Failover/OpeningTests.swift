@@ -96,7 +96,7 @@ struct OpeningTests {
             _ = $0.choosePrimary(name, of: 2, at: 1)
             _ = $0.setStanding(.member, of: "db2")
         } seen: { view in
-            (view.plannedAge, view.stepAge, view.facts[name], view.outdated) = (9, 4, nil, [name])
+            (view.plannedAge, view.stepAge, view.facts[name], view.outdated) = (name == "db1" ? 9 : nil, 4, nil, [name])
         }
         #expect(next == .wait(for: name))
     }
