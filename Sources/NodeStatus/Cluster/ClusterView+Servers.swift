@@ -26,9 +26,13 @@ extension ClusterView: PrimaryWitnesses {
 
     private func isSilent(_ server: String, for member: Member) -> Bool { report(of: member)?.failover?.silent.contains(server) == true }
 
+    /// A node beside the primary still reaches it while their machine's link flaps. It must neither keep that primary nor get leadership.
+    private func isSteady(_ member: Member) -> Bool { heard[memberID(member)]?.isSteady(now) ?? false }
+
     /// Whether this node could transfer leadership to a member that it hears, and that member could store events.
     private func couldLead(_ member: Member) -> Bool {
-        isSelf(member) || isSound(member) && !unreached.contains(memberID(member)) && report(of: member)?.needs.isDiskLow == false
+        isSelf(member)
+            || isSound(member) && isSteady(member) && !unreached.contains(memberID(member)) && report(of: member)?.needs.isDiskLow == false
     }
 
     /// A member that has sent no report for this long, in seconds, has missed two. Its replicas are moved before their own time limit is over,
@@ -110,7 +114,7 @@ extension ClusterView: PrimaryWitnesses {
 
     /// Other voters that could pull from a semi-synchronous primary at once.
     package var pullers: [Member] {
-        membership.members.filter { $0.role == .voter && !isSelf($0) && isSound($0) && report(of: $0)?.canPull == true }
+        membership.members.filter { $0.role == .voter && !isSelf($0) && isSound($0) && isSteady($0) && report(of: $0)?.canPull == true }
     }
 
     /// The voter that should lead instead of this node; nil if none is better. One that reaches more of the registered servers is better, then one
@@ -127,7 +131,7 @@ extension ClusterView: PrimaryWitnesses {
             (reachingMore.contains(report.name) && report.priority > 0 ? 1 : 0, report.priority, report.zone == primaryZone ? 1 : 0)
         }
         let better = membership.members.compactMap { member -> (member: Member, rank: (Int, Int, Int))? in
-            guard member.role == .voter, !isSelf(member), isReachable(member), let report = report(of: member),
+            guard member.role == .voter, !isSelf(member), isReachable(member), isSteady(member), let report = report(of: member),
                 !own.upstream.semiSync || report.canPull == true, Set(report.failover?.silent ?? []).isSubset(of: silent),
                 rank(report) > rank(own)
             else { return nil }

@@ -16,6 +16,9 @@ package final class ClusterReports: Sendable {
     private static let maxEarlierReports = 16
     /// The reports that have waited during a pause arrive within this time.
     private static let maxDrainTime = TimeAmount.milliseconds(900)
+    /// Members report once a second. After this time a report is late.
+    private static let maxInterval = TimeAmount.milliseconds(1800)
+    private static let steadyTime = TimeAmount.seconds(5)
 
     package struct Heard: Sendable {
         package var report: ClusterReport
@@ -26,10 +29,15 @@ package final class ClusterReports: Sendable {
         var since: NIODeadline?
         /// When its first report after the last pause came.
         var resumedAt: NIODeadline?
+        /// When the last report came that was late.
+        var lateAt: NIODeadline?
         /// Its earlier reports, oldest first, from the last one whose entries this node has applied.
         var earlier: [(appliedIndex: UInt64, at: NIODeadline)] = []
 
         func isFresh(_ now: NIODeadline) -> Bool { now - at <= ClusterReports.maxSilence }
+
+        /// False for some seconds after a late report, and so all the time while the link flaps.
+        func isSteady(_ now: NIODeadline) -> Bool { lateAt.map { now - $0 >= ClusterReports.steadyTime } ?? true }
 
         /// Whether the report may have waited in a socket, while this node was paused or cut off. Then it is older than it looks.
         private var isDelayed: Bool { resumedAt.map { at - $0 < ClusterReports.maxDrainTime } ?? false }
@@ -63,9 +71,10 @@ package final class ClusterReports: Sendable {
         reports.withLock { reports in
             reports = reports.filter { now - $0.value.at <= Self.maxAge }
             let last = reports[member]
+            let lateAt = last.flatMap { now - $0.at > Self.maxInterval ? now : $0.lateAt }
             let resumedAt = last?.isFresh(now) == false ? now : last?.resumedAt
             reports[member] = Heard(
-                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, resumedAt: resumedAt,
+                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, resumedAt: resumedAt, lateAt: lateAt,
                 earlier: last?.history(with: applied) ?? [])
         }
         return report

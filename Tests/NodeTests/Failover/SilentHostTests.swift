@@ -44,6 +44,9 @@ struct SilentHostTests {
         var overview = ServerSamples.overview()
         overview.cluster = cluster
         #expect(!cluster.isSilent("db1") && overview.alerts.map(\.code) == ["primary_isolated"])
+        var flapping = cluster
+        flapping.heard[memberID(ClusterFixture.member("n3"))]?.lateAt = cluster.now - .seconds(2)
+        #expect(flapping.isSilent("db1") && flapping.voters(reaching: "db1").isEmpty)
         cluster.unreached = [memberID(ClusterFixture.member("n3"))]
         #expect(cluster.isSilent("db1") && cluster.quietSeconds(of: "db1") >= 10)
     }
