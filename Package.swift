@@ -110,7 +110,7 @@ let package = Package(
         // A client of MySQL servers, what a server reports about itself, and what Kingbus needs from it.
         module("MySQLClient", ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
         // Named objects in S3 or in a folder.
-        module("ObjectStore", ["CLibcrypto", "Common", "Networking", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+        module("ObjectStore", ["CLibcrypto", "Common", "Networking", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL, subprocess]),
         // The archive's objects: names, compression, encryption and the catalog.
         module("Archive", ["CLibcrypto", "CZstd", "Common", "LogFormat", "LogStore", "ObjectStore"]),
         // The bodies of the nodes' HTTP API, and a client.
@@ -145,8 +145,7 @@ let package = Package(
                 logging, nioCore, nioPosix, nioTLS,
             ]),
         // Writes the log to the archive, and opens the archive for the other parts.
-        module(
-            "NodeArchive", ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
+        module("NodeArchive", ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
         // The MySQL port: connections, dumps, binlog files and SQL.
         module(
             "NodeServing",

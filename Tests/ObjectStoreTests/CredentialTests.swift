@@ -36,7 +36,7 @@ import Testing
 
     @Test func `nested values are not the profile's own`() {
         let file = ProfileFile("[a]\nregion = own\ns3 =\n  region = nested\n\n# c\n\tx = 1\noutput = json\nsts =\n[b]\n  region = b\n")
-        #expect(file.sections == ["a": ["region": "own", "output": "json"], "b": ["region": "b"]])
+        #expect(file.sections == ["a": ["region": "own", "s3.region": "nested", "s3.x": "1", "output": "json"], "b": ["region": "b"]])
     }
 
     @Test func `the sources have the order of AWS's tools`() throws {
@@ -52,8 +52,8 @@ import Testing
             "AWS_WEB_IDENTITY_TOKEN_FILE": "/token", "AWS_ROLE_ARN": "arn", "AWS_ENDPOINT_URL_STS": mock,
             "AWS_CONTAINER_CREDENTIALS_FULL_URI": mock + "/v1", "AWS_EC2_METADATA_SERVICE_ENDPOINT": mock + "/",
         ]
-        func source(_ url: String = "s3://b") throws -> AWSSettings.CredentialSource { try settings(url, variables).credentialSource() }
-        #expect(try settings("s3://b?auth=instance", variables, given: key()).credentialSource() == .fixed(key()))
+        func source(_ url: String = "s3://b") throws -> CredentialSource { try settings(url, variables).credentialSource() }
+        #expect(try settings("s3://b?profile=two", variables, given: key()).credentialSource() == .fixed(key()))
         #expect(try source("s3://b?auth=instance") == .instance(endpoint(mock)))
         #expect(try source("s3://b?profile=two") == .fixed(key("two")))
         #expect(try settings("s3://b?profile=two", variables).region() == "eu-west-3")
@@ -63,7 +63,8 @@ import Testing
         variables["AWS_SECRET_ACCESS_KEY"] = nil
         expectError(.noCredentials, "AWS_SECRET_ACCESS_KEY is not") { try source() }
         variables["AWS_ACCESS_KEY_ID"] = nil
-        #expect(try source() == .webIdentity(endpoint(mock), tokenFile: "/token", role: "arn", session: "kingbus"))
+        let role = CredentialSource.Role(service: try endpoint(mock), region: "us-east-1", arn: "arn", session: "kingbus")
+        #expect(try source() == .webIdentity(role, tokenFile: "/token"))
         variables["AWS_WEB_IDENTITY_TOKEN_FILE"] = nil
         #expect(try source() == .fixed(key("file")))
         variables["HOME"] = nil
@@ -165,7 +166,9 @@ import Testing
         let cache = CredentialCache(try settings("s3://b", ["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1:1"]))
         var (calls, status) = (0, UInt(200))
         func id(at time: Int) throws -> String {
-            try cache.credentials(at: time) { _, _, _ in
+            try cache.credentials(at: time) { _ in
+                []
+            } send: { _, _, _ in
                 calls += 1
                 return HTTPAnswer(status: status, body: Array(Self.roleJSON(calls, expiry: "1970-01-01T0\(calls):00:00Z").utf8))
             }.accessKeyID

@@ -56,7 +56,8 @@ import Testing
         try await withStore(answering: Self.listing(["p/b", "p/a"])) { store in
             expectError(.refused, "directory bucket") { try store.names() }
         }
-        try await withStore(answering: Self.listing(["p/a"], token: "t")) { store in expectError(.refused, "order") { try store.names() } }
+        try await withStore(answering: Self.listing(["p/a"], token: "t")) { store in expectError(.badAnswer, "go on") { try store.names() }
+        }
         try await withStore(answering: Self.listing([], token: "t")) { store in expectError(.badAnswer, "go on") { try store.names() } }
     }
 

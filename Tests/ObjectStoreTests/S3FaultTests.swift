@@ -1,3 +1,5 @@
+import Common
+import Glibc
 import Synchronization
 import TestSupport
 import Testing
@@ -120,6 +122,25 @@ import Testing
             let other = try openStore("s3://missing/p?endpoint=\(proxy.endpoint)", credentials: key())
             expectError(.noBucket, "s3://missing/p", "bucket does not exist") { try other.names() }
             expectError(.noBucket) { try other.read("a", .suffix(1)) }
+        }
+    }
+
+    @Test func `a bucket with versions is listed from any name`() async throws {
+        let server = try await StoreKind.seaweed.server()
+        try await onThread {
+            let endpoint = try #require(Endpoint(parsing: server.endpoint + "/versions"))
+            let versioning = Array("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>".utf8)
+            for (query, body) in [([:], []), (["versioning": ""], versioning)] {
+                let request = HTTPRequest(method: "PUT", endpoint: endpoint, query: query)
+                    .signed(by: try key(), region: "us-east-1", bodyDigest: sha256(body.span.bytes), at: time(nil))
+                let line = "PUT \(request.url.trimmingPrefix(server.endpoint)) HTTP/1.1"
+                #expect(HTTPMessage(line, headers: request.headers, body: body).send(toPort: server.port)?.target == "200")
+            }
+            let store = try openStore("s3://versions/p?\(server.parameters)", credentials: key(), limits: StoreLimits())
+            for name in ["a", "b", "c", "d"] { try store.put(name, [1]) }
+            try store.delete("c")
+            #expect(try store.names(ListQuery(startAfter: "a")) == ["b", "d"])
+            #expect(try store.names(ListQuery(startAfter: "b", limit: 1)) == ["d"])
         }
     }
 

@@ -4,17 +4,21 @@ import TestSupport
 import Testing
 
 enum StoreKind: CaseIterable, Sendable {
-    case folder, seaweed, moto
+    case folder, seaweed, minio, moto
 
-    static var tested: [StoreKind] { ProcessInfo.processInfo.environment["KINGBUS_LONG"] == "1" ? allCases : [.folder, .seaweed] }
+    static var tested: [StoreKind] { ProcessInfo.processInfo.environment["KINGBUS_LONG"] == "1" ? allCases : [.folder, .seaweed, .minio] }
 
     /// An empty store. If this machine cannot install the server, the test's case ends here, and is reported as cancelled.
     func place(proxied: Bool = false) async throws -> TestStore {
-        guard self != .folder else { return try TestStore(on: nil) }
-        guard let server = try await S3Server.shared(self == .moto ? .moto : .seaweed) else {
-            try Test.cancel("needs \(self == .moto ? "moto" : "SeaweedFS"), which this machine cannot install")
+        try TestStore(on: self == .folder ? nil : await server(), proxied: proxied)
+    }
+
+    /// The shared server; see ``place(proxied:)``.
+    func server() async throws -> S3Server {
+        guard let server = try await S3Server.shared(self == .moto ? .moto : self == .minio ? .minio : .seaweed) else {
+            try Test.cancel("needs the server \(self), which this machine cannot install")
         }
-        return try TestStore(on: server, proxied: proxied)
+        return server
     }
 
     /// Runs a test with an empty store on a thread of its own.

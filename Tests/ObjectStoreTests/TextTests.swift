@@ -12,6 +12,7 @@ import Testing
             "s3://b/p?region=auto&endpoint=https://[::1]:9000&style=host&ca=/etc/a%26b.pem&profile=x&storage-class=STANDARD_IA"
         ),
         ("s3://b?auth=instance&endpoint=http://localhost:80", "s3://b?endpoint=http://localhost&auth=instance"),
+        ("s3://b?kms-key=arn:aws:kms:eu-west-1:1:key/a&sse=AWS:KMS", "s3://b?sse=aws:kms&kms-key=arn:aws:kms:eu-west-1:1:key/a"),
     ])
     func `a URL has one shortest text`(text: String, shortest: String) throws {
         let url = try StoreURL(parsing: text)
@@ -33,6 +34,8 @@ import Testing
         ("s3://b?endpoint=https://host/b", "endpoint"), ("s3://b?style=virtual", "style=path"), ("s3://b?auth=role", "auth=instance"),
         ("s3://b?auth=instance&profile=a", "either"), ("s3://b?endpoint=http://localhost&ca=/a", "https"),
         ("s3://b?storage-class=glacier", "cannot be read at once"), ("s3://b?storage-class=DEEP_ARCHIVE", "cannot be read at once"),
+        ("s3://b?sse=hunter2", "sse=AES256"), ("s3://b?sse=AES256&kms-key=a", "only with sse=aws:kms"),
+        ("s3://b?kms-key=a%20b", "wrong kms-key"),
         ("s3://b?timeline=a/b", "timeline"), ("file:///" + String(repeating: " ", count: 1000), "2048 bytes"),
     ])
     func `a wrong URL is refused with the reason, and without a secret`(text: String, reason: String) {
@@ -62,6 +65,9 @@ import Testing
     @Test func `times are read and written in UTC`() {
         #expect(CompactTime.text(1_798_761_661) == "20270101T000101Z")
         #expect(WireTime.seconds(iso: "2027-01-01T00:01:01.900Z") == 1_798_761_661)
+        for text in ["2027-01-01T01:31:01.9+01:30", "2026-12-31T19:01:01-0500", "2027-01-01T02:01:01+02"] {
+            #expect(WireTime.seconds(iso: text) == 1_798_761_661)
+        }
         #expect(WireTime.seconds(http: "Fri, 01 Jan 2027 00:01:01 GMT") == 1_798_761_661)
         #expect(WireTime.seconds(iso: "2027-13-01T00:01:01Z") == nil && WireTime.seconds(http: "yesterday") == nil)
     }

@@ -7,6 +7,8 @@ package struct ListedObject<Name: ObjectName>: Hashable, Sendable {
     package let byteCount: UInt64
     /// When it was stored: seconds since 1970 by the store's clock.
     package let modifiedAt: UInt64
+    /// See `ObjectListing.Object.coldClass`.
+    package var coldClass: String?
 }
 
 extension ArchiveStore {
@@ -30,7 +32,7 @@ extension ArchiveStore {
                 guard name.firstIndex < indexes.upperBound, objects.count < limit || objects.last?.name.firstIndex == name.firstIndex else {
                     return objects
                 }
-                objects.append(ListedObject(name: name, byteCount: object.bytes, modifiedAt: object.modifiedAt))
+                objects.append(ListedObject(name: name, byteCount: object.bytes, modifiedAt: object.modifiedAt, coldClass: object.coldClass))
             }
             query.startAfter = page.next
         }

@@ -20,29 +20,17 @@ extension ReadOnlyFile {
 
 /// The uncompressed bytes of one object. Reads block; ``ArchiveError/init(reading:)`` gives the cause of their errors.
 ///
-/// It is made for one reader. If that reads one frame after the other, the file asks for ranges of 2 MiB, and stays two of them ahead. So it
-/// holds at most three ranges and one uncompressed frame: 7.2 MiB. Releasing the file cancels its requests.
+/// It is made for one reader. If that reads one frame after the other, the file holds three ranges of 2 MiB and one uncompressed frame: 7.2 MiB.
+/// Releasing the file cancels its requests.
 package final class ArchivedFile: ReadOnlyFile {
-    private static let rangeBytes: UInt64 = 2 << 20
-    private static let maxRanges = 3
     /// So much of an object's end is read first. That is enough for the seek table and the trailer of a usual segment.
     static let endBytes = 32 << 10
 
-    /// Frames that are read by one request.
-    private struct FrameRange {
-        let frames: Range<Int>
-        var request: ObjectBytes.Request
-        /// Nil until they are needed.
-        var bytes: ArraySlice<UInt8>?
-    }
-
-    private struct State: ~Copyable {
-        /// They follow each other.
-        var ranges: [FrameRange] = []
+    private struct State {
         /// The frame that ``content`` is from.
         var frame: Int?
         var content: [UInt8] = []
-        let decompressor = FrameDecompressor()
+        var worker: FrameWorker?
     }
 
     package var path: String { object.location }
@@ -52,6 +40,7 @@ package final class ArchivedFile: ReadOnlyFile {
     /// Nil for a piece.
     let trailer: SegmentTrailer?
     private let object: ObjectBytes
+    private let loader: FrameLoader
     private let state = Mutex(State())
 
     /// Reads the end of an object.
@@ -68,7 +57,23 @@ package final class ArchivedFile: ReadOnlyFile {
         let start = size - min(size, UInt64(tableBytes))
         table = try decode(start..<size) { bytes throws(CodecError) in try SeekTable(decoding: bytes, at: start) }
         trailer = try table.trailer.map { range throws(ArchiveError) in try decode(range, SegmentTrailer.init(decoding:)) }
+        loader = FrameLoader(object, table)
     }
+
+    deinit { state.withLock { $0.worker?.stop() } }
+
+    /// For a reader that goes on to the end: the file then holds five ranges, and a thread of its own decompresses the next frame. That makes
+    /// 12.3 MiB. Further calls change nothing.
+    package func readAhead() {
+        state.withLock { state in
+            guard state.worker == nil, table.frames.count > 2 else { return }
+            loader.widen()
+            state.worker = FrameWorker(loader)
+        }
+    }
+
+    /// Lets the requests for `next` begin while the end of this file is read. It does not block, and any thread may call it.
+    package func precede(_ next: ArchivedFile) { loader.precede(next.loader) }
 
     package func size() -> UInt64 { table.contentBytes }
 
@@ -76,11 +81,7 @@ package final class ArchivedFile: ReadOnlyFile {
         guard offset < table.contentBytes, !buffer.isEmpty else { return 0 }
         let number = table.frameNumber(holding: offset)
         return try state.withLock { state throws(LogError) in
-            do throws(ArchiveError) { try load(number, &state) } catch {
-                // The next read asks again.
-                state.ranges = []
-                throw error.logError
-            }
+            do throws(ArchiveError) { try load(number, &state) } catch { throw error.logError }
             return state.content.withUnsafeBytes { content in
                 let rest = content.dropFirst(Int(offset - table.frames[number].content.lowerBound)).prefix(buffer.count)
                 buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: rest))
@@ -91,49 +92,11 @@ package final class ArchivedFile: ReadOnlyFile {
 
     private func load(_ number: Int, _ state: inout State) throws(ArchiveError) {
         if state.frame == number { return }
-        request(number, isSequential: state.frame == number - 1, &state.ranges)
-        state.frame = nil
-        let bytes = if let bytes = state.ranges[0].bytes { bytes } else { try object.finish(&state.ranges[0].request) }
-        state.ranges[0].bytes = bytes
-        let frame = table.frames[number]
-        let start = Int(frame.stored.lowerBound - table.frames[state.ranges[0].frames.lowerBound].stored.lowerBound)
-        let stored = bytes.dropFirst(start).prefix(frame.stored.count)
-        state.content.reserveCapacity(min(SeekTable.maxContentBytes, Int(clamping: table.contentBytes)))
-        state.content.removeLast(max(0, state.content.count - frame.content.count))
-        state.content.append(contentsOf: repeatElement(0, count: frame.content.count - state.content.count))
-        do throws(CodecError) {
-            guard stored.withUnsafeBytes(SeekTable.checksum(of:)) == frame.checksum else {
-                throw CodecError(.checksumMismatch, at: 0, "a compressed frame is not the one in the seek table")
-            }
-            try state.decompressor.decompress(stored.span.bytes, into: &state.content)
-        } catch { throw ArchiveError(.damaged, path, "\(error.reason) (at byte \(frame.stored.lowerBound))") }
+        let isSequential = state.frame.take() == number - 1
+        if try state.worker?.take(number, into: &state.content) != true {
+            try loader.load(number, isSequential: isSequential, into: &state.content)
+        }
         state.frame = number
-    }
-
-    /// Makes the first range one with this frame.
-    private func request(_ number: Int, isSequential: Bool, _ ranges: inout [FrameRange]) {
-        func begin(_ frames: Range<Int>) -> FrameRange {
-            let stored = table.frames[frames.lowerBound].stored.lowerBound..<table.frames[frames.upperBound - 1].stored.upperBound
-            return FrameRange(frames: frames, request: object.begin(stored))
-        }
-        ranges.removeAll { $0.frames.upperBound <= number }
-        if let first = ranges.first?.frames.lowerBound, first > number {
-            // A reader checks a large entry, and then returns to its beginning. The ranges after that are still needed.
-            let isNear = first <= endOfRange(from: number)
-            ranges = isNear ? Array(ranges.prefix(Self.maxRanges - 1)) : []
-            if isNear { ranges.insert(begin(number..<first), at: 0) }
-        }
-        if ranges.isEmpty, !isSequential { ranges = [begin(number..<number + 1)] }
-        while isSequential, ranges.count < Self.maxRanges, case let next = ranges.last?.frames.upperBound ?? number,
-            next < table.frames.count
-        {
-            ranges.append(begin(next..<endOfRange(from: next)))
-        }
-    }
-
-    /// The first frame that does not fit into a range that begins with frame `number`.
-    private func endOfRange(from number: Int) -> Int {
-        let limit = table.frames[number].stored.lowerBound + Self.rangeBytes
-        return table.frames.firstPosition { $0.stored.upperBound > limit }
+        if isSequential, number + 1 < table.frames.count { state.worker?.begin(number + 1) }
     }
 }

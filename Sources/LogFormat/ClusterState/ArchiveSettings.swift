@@ -64,6 +64,8 @@ package struct ArchiveSettings: Hashable, Sendable {
     /// The size of their objects, after compression.
     package var byteCount: UInt64 = 0
     package var pause: Pause?
+    /// Whether the cluster is a copy for a test or a recovery. It stays paused, so it never writes to the archive of the real cluster.
+    package var isDetached = false
     /// When segments were last lost for the archive: seconds since 1970.
     package var lastGapAt: UInt64?
 
@@ -91,7 +93,7 @@ extension ArchiveSettings {
         static let url: UInt16 = 1, credentials: UInt16 = 2, key: UInt16 = 3, interval: UInt16 = 4, retainAge: UInt16 = 5
         static let retainBytes: UInt16 = 6, whenFull: UInt16 = 7, timeline: UInt16 = 8, timelineStored: UInt16 = 9, floor: UInt16 = 10
         static let purged: UInt16 = 11, archivedBelow: UInt16 = 12, segmentCount: UInt16 = 13, byteCount: UInt16 = 14, pause: UInt16 = 15
-        static let lastGapAt: UInt16 = 16
+        static let lastGapAt: UInt16 = 16, detached: UInt16 = 17
     }
 
     func encoded() -> [UInt8] {
@@ -116,6 +118,7 @@ extension ArchiveSettings {
         writer.field(Tag.byteCount, byteCount)
         writer.field(Tag.pause, pause?.rawValue)
         writer.field(Tag.lastGapAt, lastGapAt)
+        if isDetached { writer.field(Tag.detached, true) }
         return writer.bytes
     }
 
@@ -143,6 +146,7 @@ extension ArchiveSettings {
             case Tag.byteCount: byteCount = try fields.integer(value)
             case Tag.pause: pause = .some(try fields.word(value) as Pause)
             case Tag.lastGapAt: lastGapAt = try fields.integer(value)
+            case Tag.detached: isDetached = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }
         }

@@ -28,6 +28,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``PrimaryStep``: the causes 4 and 5.
     case five = 5
     /// ``FailoverPolicy``: whether an automatic failover may cross a zone (field 5). All leaders hold the lock of tasks at servers.
+    /// ``ArchiveSettings``: the fields from 17 on.
     case six = 6
 
     /// The highest level that this build reads and writes.
@@ -115,6 +116,7 @@ extension ClusterSettings {
         Addition("the history", .five) { $0.history != History() },
         Addition("an archive", .five) { $0.archive != nil },
         Addition("a failover that stays in its zone", .six) { !$0.failover.policy.crossesZones },
+        Addition("a detached archive", .six) { $0.archive?.isDetached == true },
     ]
 
     /// Something is set that some members cannot read.

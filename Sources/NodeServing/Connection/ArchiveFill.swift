@@ -17,6 +17,7 @@ final class ArchiveFill: @unchecked Sendable {
 
     /// Blocks.
     func run() {
+        stream.cursor.fetchAhead()
         // The stream may have reached the node's log before it fails.
         progress = Result { try stream.fill(&buffer) }.mapError { stream.cursor.supply.archive?.failure($0) ?? $0 }
     }

@@ -146,6 +146,9 @@ final class LogCursor {
         try supply.next(after: segment, through: lastVisible)
     }
 
+    /// See ``SegmentSupply/fetchAhead(of:)``.
+    func fetchAhead() { supply.fetchAhead(of: reader.offset) }
+
     /// Moves to the beginning of a segment that ``nextSegment()`` has returned.
     func enter(_ next: Segment, from supply: SegmentSupply) {
         self.supply = supply

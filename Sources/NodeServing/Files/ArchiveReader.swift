@@ -12,8 +12,11 @@ import Synchronization
 ///
 /// A dump may last for days. So each segment is opened with the settings of that moment: more is archived meanwhile, and credentials change.
 final class ArchiveReader: Sendable {
+    private struct OpenStore { weak var store: (any ObjectStore)? }
+
     private struct Handle {
-        var store: (any ObjectStore)?
+        /// Each segment that is open has one.
+        var stores: [OpenStore] = []
         var isCancelled = false
     }
 
@@ -34,11 +37,11 @@ final class ArchiveReader: Sendable {
         self.permit = permit
     }
 
-    /// Ends the present and all later calls, and the reads of the last segment that was opened. Any thread may call this.
+    /// Ends the present and all later calls, and the reads of the segments that are open. Any thread may call this.
     func cancel() {
         handle.withLock { handle in
             handle.isCancelled = true
-            handle.store?.cancel()
+            for open in handle.stores { open.store?.cancel() }
         }
     }
 
@@ -50,8 +53,8 @@ final class ArchiveReader: Sendable {
         let following = catalog.segment(beginningWith: settings.archivedBelow)?.startState
         let recorded = try opener.catalog(settings, following: following, limits: Self.limits)
         handle.withLock { handle in
-            handle.store = recorded.archive.store
-            if handle.isCancelled { handle.store?.cancel() }
+            handle.stores = handle.stores.filter { $0.store != nil } + [OpenStore(store: recorded.archive.store)]
+            if handle.isCancelled { recorded.archive.store.cancel() }
         }
         return recorded
     }

@@ -9,6 +9,13 @@
 package protocol ObjectStore: AnyObject, Sendable {
     var url: StoreURL { get }
 
+    /// The id of the access key that signed the last request of this store or its handles. Nil before that, and for a folder. It does not block.
+    var accessKeyID: String? { get }
+
+    /// How a lifecycle rule will delete an object that this store or its handles wrote, as in `expiry-date="…", rule-id="…"`. Nil if no answer
+    /// had the header `x-amz-expiration`. It does not block.
+    var announcedExpiry: String? { get }
+
     /// Stores a small object durably, and replaces one with the same name. The URL's storage class does not apply.
     func put(_ name: String, _ bytes: [UInt8]) throws(StoreError)
 
@@ -36,6 +43,9 @@ package protocol ObjectStore: AnyObject, Sendable {
 }
 
 extension ObjectStore {
+    package var accessKeyID: String? { nil }
+    package var announcedExpiry: String? { nil }
+
     /// Reads a range of an object.
     package func read(_ name: String, _ range: ObjectRange) throws(StoreError) -> ObjectPart { try beginRead(name, range).wait() }
 
@@ -140,11 +150,14 @@ package struct ObjectListing: Hashable, Sendable {
         package var bytes: UInt64
         /// When it was stored, in seconds since 1970 by the store's clock.
         package var modifiedAt: UInt64
+        /// Its storage class, if that is one from which it must be restored before it can be read, such as GLACIER; otherwise nil.
+        package var coldClass: String?
 
-        package init(name: String, bytes: UInt64, modifiedAt: UInt64) {
+        package init(name: String, bytes: UInt64, modifiedAt: UInt64, coldClass: String? = nil) {
             self.name = name
             self.bytes = bytes
             self.modifiedAt = modifiedAt
+            self.coldClass = coldClass
         }
     }
 

@@ -1,5 +1,3 @@
-import Common
-
 /// An access key of S3. Its description shows only the key's id.
 ///
 ///     let credentials = try StoreCredentials(file: "/etc/kingbus/s3", profile: nil)
@@ -10,6 +8,8 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
     package let accessKeyID: String
     package let secretAccessKey: String
     package let sessionToken: String?
+    /// If the user has named a file: its section as `default`, and its services. They may have a region or an endpoint. Comparisons ignore this.
+    private(set) var file: ProfileFile?
 
     /// - Throws: `noCredentials` if a value is empty, too long, or cannot be sent in a header.
     package init(accessKeyID: String, secretAccessKey: String, sessionToken: String? = nil) throws(StoreError) {
@@ -30,24 +30,38 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
     /// - Parameter profile: the section. Nil means `default`, or the only section, or the lines before any section.
     /// - Throws: `noCredentials`
     package init(profileText text: String, profile: String? = nil) throws(StoreError) {
-        let file = ProfileFile(text)
+        try self.init(section: Self.section(profile, of: ProfileFile(text)))
+    }
+
+    /// Reads a file as ``init(profileText:profile:)`` does. A store that is opened with the result also uses the section's other settings.
+    package init(file path: String, profile: String?) throws(StoreError) {
+        let file = ProfileFile(try readSmallFile(path, failure: .noCredentials))
+        do {
+            let section = try Self.section(profile, of: file)
+            try self.init(section: section)
+            self.file = ProfileFile(sections: ["default": section], services: file.services)
+        } catch { throw StoreError(error.code, "\(path) has no credentials: \(error)") }
+    }
+
+    /// The key in the values of a profile.
+    init(section: [String: String]) throws(StoreError) {
+        guard let id = section["aws_access_key_id"], let secret = section["aws_secret_access_key"] else {
+            throw StoreError(.noCredentials, "the lines aws_access_key_id = … and aws_secret_access_key = … are needed")
+        }
+        try self.init(accessKeyID: id, secretAccessKey: secret, sessionToken: section["aws_security_token"] ?? section["aws_session_token"])
+    }
+
+    private static func section(_ profile: String?, of file: ProfileFile) throws(StoreError) -> [String: String] {
         let only = profile == nil && file.sections.count == 1 ? file.sections.first?.value : nil
         guard let section = only ?? file.sections[profile ?? "default"] else {
             throw StoreError(
                 .noCredentials, "there is no section [\(profile ?? "default")] with aws_access_key_id and aws_secret_access_key")
         }
-        guard let id = section["aws_access_key_id"], let secret = section["aws_secret_access_key"] else {
-            throw StoreError(.noCredentials, "the lines aws_access_key_id = … and aws_secret_access_key = … are needed")
-        }
-        try self.init(accessKeyID: id, secretAccessKey: secret, sessionToken: section["aws_session_token"])
-    }
-
-    /// Reads a file as ``init(profileText:profile:)`` does.
-    package init(file path: String, profile: String?) throws(StoreError) {
-        let text = try readSmallFile(path, failure: .noCredentials)
-        do { try self.init(profileText: text, profile: profile) } catch {
-            throw StoreError(error.code, "\(path) has no credentials: \(error)")
-        }
+        // With role_arn, the section's key is only the first step, and would act as somebody else.
+        let indirect = section["aws_access_key_id"] == nil ? ["role_arn", "credential_process"] : ["role_arn"]
+        guard let name = indirect.first(where: { section[$0] != nil }) else { return section }
+        throw StoreError(
+            .noCredentials, "\(name) works only in a profile that each node and tool finds itself, as in the file of AWS_CONFIG_FILE")
     }
 
     /// The text for ``init(profileText:profile:)``, with the section `default`. It contains the secret.
@@ -56,49 +70,10 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
             + (sessionToken.map { "aws_session_token = \($0)\n" } ?? "")
     }
 
+    package static func == (left: Self, right: Self) -> Bool { left.profileText == right.profileText }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(accessKeyID) }
+
     package var description: String { "access key \(accessKeyID)" }
     package var customMirror: Mirror { Mirror(self, children: ["accessKeyID": accessKeyID]) }
-}
-
-/// The sections of `~/.aws/credentials` or `~/.aws/config`. Lines that are not understood are ignored. So are nested values: the
-/// lines that are indented below a name without a value, such as `s3 =`.
-struct ProfileFile {
-    /// The values by their names in lower case. `[profile NAME]` counts as `[NAME]`, and lines before any section as `[default]`.
-    private(set) var sections: [String: [String: String]] = [:]
-
-    init(_ text: String) {
-        var section = "default"
-        var parentIndent = Int.max
-        for whole in text.trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline) {
-            let (line, indent) = (trimmed(whole), whole.prefix(while: \.isWhitespace).count)
-            if line.hasPrefix("["), let end = line.firstIndex(of: "]") {
-                section = trimmed(trimmed(line[..<end].dropFirst()).trimmingPrefix("profile "))
-                parentIndent = .max
-            } else if indent <= parentIndent, !line.hasPrefix("#"), !line.hasPrefix(";"), let equals = line.firstIndex(of: "=") {
-                let value = trimmed(line[equals...].dropFirst())
-                parentIndent = value.isEmpty ? indent : .max
-                if !value.isEmpty { sections[section, default: [:]][trimmed(line[..<equals]).lowercased()] = value }
-            }
-        }
-    }
-}
-
-/// The text without white space at its ends.
-func trimmed(_ text: Substring) -> String {
-    var text = text.drop(while: \.isWhitespace)
-    while text.last?.isWhitespace == true { text.removeLast() }
-    return String(text)
-}
-
-/// The text of a file or a pipe of at most 1 MiB.
-///
-/// - Parameter failure: the code of the error if it cannot be read.
-func readSmallFile(_ path: String, failure: StoreError.Code) throws(StoreError) -> String {
-    let maxBytes = 1 << 20
-    let bytes: [UInt8]
-    do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch {
-        throw StoreError(failure, "\(path) cannot be read: \(error.reason.lowercased())")
-    }
-    guard bytes.count <= maxBytes else { throw StoreError(failure, "\(path) has more than 1 MiB") }
-    return String(decoding: bytes, as: UTF8.self)
 }

@@ -3,7 +3,7 @@ import Synchronization
 
 /// What a store needs beside its URL.
 package struct StoreOptions: Sendable {
-    /// Nil finds them as AWS's own tools do.
+    /// Nil finds them as AWS's own tools do. `auth=instance` in the URL wins over them, unless they were just read from a file.
     package var credentials: StoreCredentials?
     /// Whether an endpoint on another machine may use plain `http`.
     package var allowsPlainHTTP: Bool

@@ -100,6 +100,13 @@ package struct S3Location: Hashable, Sendable {
         case host
     }
 
+    /// How the store encrypts new objects: the values of `x-amz-server-side-encryption`.
+    package enum Encryption: String, Hashable, Sendable, CaseIterable {
+        case storeKey = "AES256"
+        case kms = "aws:kms"
+        case doubleKMS = "aws:kms:dsse"
+    }
+
     package var bucket: String
     /// Without slashes at its ends; it may be empty.
     package var prefix: String
@@ -113,6 +120,10 @@ package struct S3Location: Hashable, Sendable {
     /// `auth=instance`: the credentials are those of the EC2 instance's role.
     package var usesInstanceRole: Bool
     package var storageClass: String?
+    /// The parameter `sse`. Release 0.5.0 refuses a URL that has it.
+    package var encryption: Encryption?
+    /// The id, alias or ARN of the key in KMS. Nil leaves the choice to the store.
+    package var kmsKey: String?
 
     /// - Parameter path: `bucket/prefix`
     fileprivate init(path: Substring, parameters: [Substring: String]) throws(StoreError) {
@@ -132,6 +143,9 @@ package struct S3Location: Hashable, Sendable {
         usesInstanceRole = false
         for (name, value) in parameters.sorted(by: { $0.key < $1.key }) { try set(name, to: value) }
         guard !usesInstanceRole || profile == nil else { throw StoreURL.refusal("has either auth=instance or profile") }
+        guard kmsKey == nil || encryption == .kms || encryption == .doubleKMS else {
+            throw StoreURL.refusal("has kms-key only with sse=aws:kms or sse=aws:kms:dsse")
+        }
         guard caFile == nil || endpoint?.usesTLS != false else { throw StoreURL.refusal("has ca only with an endpoint that uses https") }
     }
 
@@ -159,7 +173,17 @@ package struct S3Location: Hashable, Sendable {
             guard storageClass != "GLACIER", storageClass != "DEEP_ARCHIVE" else {
                 throw StoreURL.refusal("cannot have the storage-class GLACIER or DEEP_ARCHIVE, because such objects cannot be read at once")
             }
-        default: throw StoreURL.refusal("has only the parameters region, endpoint, style, ca, profile, auth, storage-class and timeline")
+        case "sse":
+            encryption = Encryption.allCases.first { $0.rawValue.lowercased() == value.lowercased() }
+            guard encryption != nil else { throw StoreURL.refusal("has sse=AES256, sse=aws:kms or sse=aws:kms:dsse") }
+        case "kms-key":
+            guard value.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
+                throw StoreURL.refusal("has a wrong kms-key; give the id, the alias or the ARN of the key")
+            }
+            kmsKey = value
+        default:
+            throw StoreURL.refusal(
+                "has only the parameters region, endpoint, style, ca, profile, auth, storage-class, sse, kms-key and timeline")
         }
     }
 
@@ -171,7 +195,8 @@ package struct S3Location: Hashable, Sendable {
     fileprivate var parameters: [(name: String, value: String?)] {
         [
             ("region", region), ("endpoint", endpoint?.description), ("style", style?.rawValue), ("ca", caFile), ("profile", profile),
-            ("auth", usesInstanceRole ? "instance" : nil), ("storage-class", storageClass),
+            ("auth", usesInstanceRole ? "instance" : nil), ("storage-class", storageClass), ("sse", encryption?.rawValue),
+            ("kms-key", kmsKey),
         ]
     }
 }

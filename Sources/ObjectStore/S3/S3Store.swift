@@ -1,5 +1,6 @@
 import Common
 import NIOCore
+import Synchronization
 
 /// A store below a prefix of an S3 bucket.
 ///
@@ -25,9 +26,12 @@ final class S3Store: ObjectStore {
         self.cancellation = cancellation
     }
 
+    var accessKeyID: String? { bucket.seen.withLock { $0.accessKeyID } }
+    var announcedExpiry: String? { bucket.seen.withLock { $0.expiry } }
+
     func put(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
         var request = try request(.put, "PUT", name)
-        request.body = ByteBuffer(bytes: bytes)
+        (request.headers, request.body) = (headersOfNewObject(in: nil), ByteBuffer(bytes: bytes))
         _ = try perform(request, read: Self.storedTag)
     }
 
@@ -106,6 +110,14 @@ final class S3Store: ObjectStore {
         return Bucket.Request(kind: kind, action: "\(verb) \(url.location(of: name))", method: method, key: root + name)
     }
 
+    /// The headers of a PUT of a whole object, or of the request that begins an upload in parts.
+    private func headersOfNewObject(in storageClass: String?) -> [String: String] {
+        [
+            "x-amz-storage-class": storageClass, "x-amz-server-side-encryption": location.encryption?.rawValue,
+            "x-amz-server-side-encryption-aws-kms-key-id": location.kmsKey,
+        ].compactMapValues { $0 }
+    }
+
     private func perform<Value>(_ request: Bucket.Request, read: (HTTPAnswer) throws(StoreError) -> Value) throws(StoreError) -> Value {
         try bucket.perform(request, limits: limits, cancellation: cancellation, read: read)
     }
@@ -135,6 +147,8 @@ extension S3Store {
         private var id: String?
         private var tags: [String] = []
         private var hasEnded = false
+        /// Whether the parts and the completion must name the encryption, too.
+        private var repeatsEncryption = false
 
         fileprivate init(store: S3Store, request: Bucket.Request, expectedBytes: UInt64) {
             self.store = store
@@ -168,9 +182,9 @@ extension S3Store {
                 let parts = zip(1..., tags).map { "<Part><PartNumber>\($0)</PartNumber><ETag>\(XMLElement.escaped($1))</ETag></Part>" }
                 request.body = ByteBuffer(string: "<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>")
                 (request.method, request.query, request.headers) = ("POST", ["uploadId": id], ["content-type": "application/xml"])
-                _ = try perform(request) { answer throws(StoreError) in try answer.document(named: "CompleteMultipartUploadResult") }
+                _ = try goOn(request) { answer throws(StoreError) in try answer.document(named: "CompleteMultipartUploadResult") }
             } else {
-                request.headers["x-amz-storage-class"] = store.location.storageClass
+                request.headers = store.headersOfNewObject(in: store.location.storageClass)
                 request.body = part
                 _ = try perform(request, read: storedTag)
             }
@@ -190,7 +204,7 @@ extension S3Store {
             if id == nil { id = try begin() }
             var request = request
             (request.query["partNumber"], request.query["uploadId"], request.body) = ("\(tags.count + 1)", id, part)
-            tags.append(try perform(request, read: storedTag))
+            tags.append(try goOn(request, read: storedTag))
             // While the request refers to the buffer, clearing it would allocate a second one.
             request.body = nil
             part.clear()
@@ -199,12 +213,24 @@ extension S3Store {
         private func begin() throws(StoreError) -> String {
             var request = request
             (request.method, request.query) = ("POST", ["uploads": ""])
-            request.headers["x-amz-storage-class"] = store.location.storageClass
+            request.headers = store.headersOfNewObject(in: store.location.storageClass)
             return try perform(request) { answer throws(StoreError) in
                 guard let id = try answer.document(named: "InitiateMultipartUploadResult")["UploadId"], !id.isEmpty else {
                     throw StoreError(.badAnswer, "the answer has no id of the upload")
                 }
                 return id
+            }
+        }
+
+        /// Sends a part or the completion. In S3's API they have no header for the encryption, but MinIO denies them without it if a policy
+        /// demands encryption. So it is added after the first denial.
+        private func goOn<Value>(_ request: Bucket.Request, read: (HTTPAnswer) throws(StoreError) -> Value) throws(StoreError) -> Value {
+            var named = request
+            named.headers.merge(store.headersOfNewObject(in: nil)) { own, _ in own }
+            do { return try perform(repeatsEncryption ? named : request, read: read) } catch let denial {
+                guard denial.code == .denied, store.location.encryption != nil, !repeatsEncryption else { throw denial }
+                repeatsEncryption = true
+                do { return try perform(named, read: read) } catch { throw error.code == .refused ? denial : error }
             }
         }
 

@@ -92,6 +92,9 @@ extension ArchiveCommand {
             if let credentials = try await credentials(client) {
                 (change.accessKeyID, change.secretAccessKey) = (credentials.accessKeyID, credentials.secretAccessKey)
                 change.sessionToken = credentials.sessionToken
+                do throws(StoreError) { change.url = try url.map(StoreURL.init(parsing:))?.completed(by: credentials).description } catch {
+                    throw ClusterError(.failure, error.message)
+                }
             }
             change.keys = try keys()
             guard try await isAllowed(client) else { return .success }

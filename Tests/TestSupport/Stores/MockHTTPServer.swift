@@ -47,6 +47,8 @@ package final class MockHTTPServer: Sendable {
         case close
         /// Sends nothing until the client closes the connection.
         case silence
+        /// Accepts a CONNECT as a proxy does, and then passes all bytes to and from this port of 127.0.0.1.
+        case tunnel(port: Int)
     }
 
     private final class Connections: Sendable {
@@ -88,6 +90,11 @@ package final class MockHTTPServer: Sendable {
             case .answer(let answer): guard socket.write(answer) else { return }
             case .close: return
             case .silence: while socket.readMessage() != nil {}
+            case .tunnel(let port):
+                let server = LoopbackSocket()
+                guard server.connect(to: port), socket.write(Array("HTTP/1.0 200 Connection established\r\n\r\n".utf8)) else { return }
+                WorkerThread { server.pass(to: socket) }.detach()
+                return socket.pass(to: server)
             }
         }
     }
@@ -134,7 +141,17 @@ final class LoopbackSocket: Sendable {
         var headers = message.headers
         (headers["content-length"], headers["transfer-encoding"], headers["connection"]) = ("\(message.body.count)", nil, nil)
         let head = message.firstLine + "\r\n" + headers.map { "\($0): \($1)\r\n" }.joined() + "\r\n"
-        var rest = (Array(head.utf8) + message.body)[...]
+        return write(Array(head.utf8) + message.body)
+    }
+
+    /// Copies bytes until one of the connections ends, and then ends the other one.
+    func pass(to other: LoopbackSocket) {
+        while let bytes = take({ $0.isEmpty ? nil : $0.count }), other.write(bytes) {}
+        other.shutDown()
+    }
+
+    func write(_ bytes: [UInt8]) -> Bool {
+        var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
             guard count > 0 || errno == EINTR else { return false }

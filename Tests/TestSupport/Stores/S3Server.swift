@@ -4,7 +4,7 @@ import ObjectStore
 /// A real S3 server of `scripts/s3-server`. All tests of a process share it, and it ends with the process. ``TestStore`` gives a test its own prefix.
 package final class S3Server: Sendable {
     package enum Kind: Sendable {
-        case seaweed, moto
+        case seaweed, moto, minio
     }
 
     package static let bucket: String = "tests"
@@ -12,8 +12,9 @@ package final class S3Server: Sendable {
     package static let credentialsText: String = "[default]\naws_access_key_id = test\naws_secret_access_key = testsecret\n"
 
     private static let script = URL(filePath: #filePath + "/../../../../scripts/s3-server").standardized.path(percentEncoded: false)
-    private static let seaweed = Task { try await start([]) }
-    private static let moto = Task { try await start(["--moto"]) }
+    private static let seaweed = Task { try await start(.seaweed) }
+    private static let moto = Task { try await start(.moto) }
+    private static let minio = Task { try await start(.minio) }
 
     /// Runs the server until its input ends, which is when this process ends in any way.
     private static let keeper = """
@@ -28,17 +29,44 @@ package final class S3Server: Sendable {
         """
 
     package let port: Int
-    private let log: String
+    private let kind: Kind
+    private let folder: String
     private let input = Pipe()
     /// Listens on the port after those of the server, so that other test processes leave them alone.
     private let claim: LoopbackSocket
 
     /// Starts the server at the first call. Nil if this machine cannot install it; this is printed once.
-    package static func shared(_ kind: Kind = .seaweed) async throws -> S3Server? { try await (kind == .seaweed ? seaweed : moto).value }
+    package static func shared(_ kind: Kind = .seaweed) async throws -> S3Server? {
+        switch kind {
+        case .seaweed: try await seaweed.value
+        case .moto: try await moto.value
+        case .minio: try await minio.value
+        }
+    }
 
-    package var endpoint: String { "http://127.0.0.1:\(port)" }
+    package var endpoint: String { "\(kind == .minio ? "https" : "http")://127.0.0.1:\(port)" }
+    /// The parameters of a URL that lead to the server.
+    package var parameters: String { "endpoint=\(endpoint)" + (kind == .minio ? "&ca=\(certificate)" : "") }
+    /// The path of MinIO's certificate.
+    package var certificate: String { folder + "/certs/public.crt" }
 
-    private static func start(_ options: [String]) async throws -> S3Server? {
+    /// Runs MinIO's client as the administrator, and blocks until it has ended. The server has the name `store`.
+    ///
+    /// - Parameter input: the path of its standard input.
+    package func administer(_ arguments: String..., input: String = "/dev/null") throws {
+        let (process, output) = (Process(), Pipe())
+        (process.executableURL, process.arguments) = (URL(filePath: folder + "/mc"), arguments)
+        (process.standardInput, process.standardOutput, process.standardError) = (
+            FileHandle(forReadingAtPath: input), FileHandle.nullDevice, output
+        )
+        try process.run()
+        let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        process.waitUntilExit()
+        guard process.terminationStatus == 0 else { throw CocoaError(.executableLoad, userInfo: [NSDebugDescriptionErrorKey: text]) }
+    }
+
+    private static func start(_ kind: Kind) async throws -> S3Server? {
+        let options = kind == .seaweed ? [] : ["--\(kind)"]
         let status = try await onThread {
             let process = Process()
             (process.executableURL, process.arguments) = (URL(filePath: script), options + ["prepare"])
@@ -52,15 +80,16 @@ package final class S3Server: Sendable {
             return nil
         }
         guard status == 0 else { throw CocoaError(.executableLoad, userInfo: [NSFilePathErrorKey: script]) }
-        let server = try S3Server(options)
-        let store = try StoreURL(parsing: "s3://\(bucket)?endpoint=\(server.endpoint)").open(
-            StoreOptions(
-                credentials: StoreCredentials(profileText: credentialsText), limits: StoreLimits(retryMilliseconds: 0),
-                environment: { _ in nil }))
-        try await eventually("the S3 server to store an object (see \(server.log))", within: .seconds(300)) {
+        let server = try S3Server(kind, options)
+        try await eventually("the S3 server to store an object (see \(server.folder)/log)", within: .seconds(300)) {
             try await onThread {
                 // moto needs no signature for this, and SeaweedFS creates the bucket with the first object.
-                if !options.isEmpty { _ = HTTPMessage("PUT /\(bucket) HTTP/1.1", headers: ["host": "127.0.0.1"]).send(toPort: server.port) }
+                if kind == .moto { _ = HTTPMessage("PUT /\(bucket) HTTP/1.1", headers: ["host": "127.0.0.1"]).send(toPort: server.port) }
+                if kind == .minio { try server.administer("mb", "--ignore-existing", "store/\(bucket)") }
+                let store = try StoreURL(parsing: "s3://\(bucket)?\(server.parameters)").open(
+                    StoreOptions(
+                        credentials: StoreCredentials(profileText: credentialsText), limits: StoreLimits(retryMilliseconds: 0),
+                        environment: { _ in nil }))
                 // After its first object, SeaweedFS takes no other one for about 15 seconds.
                 for _ in 1...2 { try store.put("ready", [1]) }
                 return true
@@ -69,7 +98,7 @@ package final class S3Server: Sendable {
         return server
     }
 
-    private init(_ options: [String]) throws {
+    private init(_ kind: Kind, _ options: [String]) throws {
         // Below the ports of the other servers of the tests, and those of outgoing connections.
         let free = stride(from: 10_000, to: 12_000, by: 10).shuffled().lazy.compactMap { first -> (Int, LoopbackSocket)? in
             let claim = LoopbackSocket()
@@ -78,9 +107,9 @@ package final class S3Server: Sendable {
         }
         guard let found = free.first(where: { _ in true }) else { throw POSIXError(.EADDRINUSE) }
         (port, claim) = found
-        let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-s3-\(UUID().uuidString)").path(percentEncoded: false)
+        self.kind = kind
+        folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-s3-\(UUID().uuidString)").path(percentEncoded: false)
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        log = folder + "/log"
         _ = fcntl(input.fileHandleForWriting.fileDescriptor, F_SETFD, FD_CLOEXEC)
         let process = Process()
         process.executableURL = URL(filePath: "/bin/bash")

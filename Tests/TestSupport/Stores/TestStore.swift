@@ -26,10 +26,10 @@ package final class TestStore: Sendable {
             (url, directURL) = ("file://\(files)/archive", "file://\(files)/archive")
             return
         }
-        let place = "s3://\(S3Server.bucket)/\(UUID().uuidString)?endpoint="
+        let place = "s3://\(S3Server.bucket)/\(UUID().uuidString)?"
         (folder, credentialsFile) = (nil, files + "/credentials")
         proxy = proxied ? try FaultProxy(to: server) : nil
-        (url, directURL) = (place + (proxy?.endpoint ?? server.endpoint), place + server.endpoint)
+        (url, directURL) = (place + (proxy.map { "endpoint=\($0.endpoint)" } ?? server.parameters), place + server.parameters)
         _ = FileManager.default.createFile(
             atPath: files + "/credentials", contents: Data(S3Server.credentialsText.utf8), attributes: [.posixPermissions: 0o600])
     }

@@ -25,6 +25,8 @@ final class Bucket: Sendable {
 
     /// By how many seconds the store's clock is ahead of ours.
     let clockOffset = Atomic(0)
+    /// See ``ObjectStore/accessKeyID`` and ``ObjectStore/announcedExpiry``.
+    let seen = Mutex<(accessKeyID: String?, expiry: String?)>((nil, nil))
     private let endpoint: Endpoint
     private let region: String
     private let transport: HTTPTransport
@@ -34,7 +36,7 @@ final class Bucket: Sendable {
     init(_ settings: AWSSettings) throws(StoreError) {
         endpoint = try settings.bucketEndpoint()
         region = try settings.region()
-        transport = try HTTPTransport(caFile: settings.caFile)
+        transport = try HTTPTransport(caFile: settings.caFile, proxies: ProxySettings(environment: settings.options.environment))
         credentials = CredentialCache(settings)
         requests = settings.options.requests
     }
@@ -54,6 +56,9 @@ final class Bucket: Sendable {
             try transport.send(
                 request, body: body, maxBytes: maxBytes, idleMilliseconds: limits.idleMilliseconds, cancellation: cancellation)
         }
+        func run(_ command: [String]) throws(StoreError) -> [UInt8] {
+            try CredentialProgram.output(of: command, withinMilliseconds: limits.idleMilliseconds, cancellation: cancellation)
+        }
 
         // In milliseconds. See `StoreLimits.retryMilliseconds`.
         var spent: UInt64 = 0
@@ -64,13 +69,19 @@ final class Bucket: Sendable {
             var used: StoreCredentials?
             var storeTime: Int?
             do throws(StoreError) {
-                let credentials = try credentials.credentials(at: now, send: send)
+                let credentials = try credentials.credentials(at: now, run: run, send: send)
                 used = credentials
+                seen.withLock { $0.accessKeyID = credentials.accessKeyID }
                 let signed = unsigned.signed(by: credentials, region: region, bodyDigest: digest, at: now)
                 let answer = try send(signed, body: request.body, maxBytes: request.maxBytes)
                 storeTime = answer.headers["date"].flatMap(WireTime.seconds(http:))
                 guard (200..<300).contains(answer.status) || answer.status == 416 && request.kind == .get else { throw answer.failure }
                 let value = try read(answer)
+                if request.kind == .put, let expiry = answer.headers["x-amz-expiration"] {
+                    seen.withLock {
+                        $0.expiry = String(decoding: expiry.utf8.filter { (0x20...0x7E).contains($0) }.prefix(500), as: UTF8.self)
+                    }
+                }
                 requests.record(request.kind, error: nil)
                 return value
             } catch {
@@ -81,7 +92,7 @@ final class Bucket: Sendable {
                 }
                 if error.code == .wrongCredentials, let used, corrected.insert(error.code).inserted {
                     credentials.forget(used)
-                    if (try? credentials.credentials(at: now, send: send)) != used { continue }
+                    if (try? credentials.credentials(at: now, run: run, send: send)) != used { continue }
                 }
                 spent += min(UInt64((MonotonicTime.now.seconds(since: start) * 1000).rounded(.up)), limits.idleMilliseconds)
                 guard error.isTemporary, spent < limits.retryMilliseconds else {

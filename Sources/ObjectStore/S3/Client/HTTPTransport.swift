@@ -11,7 +11,8 @@ import Synchronization
 /// Sends HTTP requests for threads that wait for the answer, and keeps the connections open.
 ///
 /// The library looks up all names in one queue, which a silent name server would block for the whole process. So ``Connector`` finds an address,
-/// and the library is given that. Requests and TLS still have the name.
+/// and the library is given that. Requests and TLS still have the name. With a proxy, the same holds for its name, and the proxy
+/// looks up the server.
 final class HTTPTransport: Sendable {
     /// The loop of all stores, so that their TLS and copying never delay a node's replication. It starts with the first request.
     private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
@@ -31,11 +32,17 @@ final class HTTPTransport: Sendable {
         deinit { _ = client.shutdown() as EventLoopFuture<Void> }
     }
 
+    private struct Route: Hashable {
+        var server: HostPort
+        var proxy: ProxySettings.Proxy?
+    }
+
     private let configuration: HTTPClient.Configuration
-    private let pools = Mutex<[HostPort: Pool]>([:])
+    private let proxies: ProxySettings
+    private let pools = Mutex<[Route: Pool]>([:])
 
     /// - Throws: `invalidSetting` if the file of certificate authorities cannot be read.
-    init(caFile: String?) throws(StoreError) {
+    init(caFile: String?, proxies: ProxySettings) throws(StoreError) {
         // A redirect would send the signed request to whatever host the answer names.
         var configuration = HTTPClient.Configuration(redirectConfiguration: .disallow)
         configuration.httpVersion = .http1Only
@@ -55,20 +62,23 @@ final class HTTPTransport: Sendable {
             configuration.tlsConfiguration?.trustRoots = .certificates(certificates)
         }
         self.configuration = configuration
+        self.proxies = proxies
     }
 
     /// Sends a request once.
     ///
     /// - Parameter maxBytes: the most bytes of a successful answer.
-    /// - Throws: `unreachable`, `cancelled`, or `tooLarge`. An answer with any status is returned.
+    /// - Throws: `unreachable`, `cancelled`, `invalidSetting`, or `tooLarge`. An answer with any status is returned.
     func send(
         _ request: HTTPRequest, body: ByteBuffer? = nil, maxBytes: Int, idleMilliseconds: UInt64, cancellation: Cancellation
     ) throws(StoreError) -> HTTPAnswer {
         guard !cancellation.isCancelled else { throw .cancelled }
         let endpoint = request.endpoint
-        let timeout = (idleMilliseconds, StoreError(.unreachable, "\(endpoint) has not answered for \(Double(idleMilliseconds) / 1000) s"))
+        let route = Route(server: endpoint.address, proxy: request.isDirect ? nil : try proxies.proxy(for: endpoint))
+        let place = "\(endpoint)" + (route.proxy.map { " through the proxy \($0.address)" } ?? "")
+        let timeout = (idleMilliseconds, StoreError(.unreachable, "\(place) has not answered for \(Double(idleMilliseconds) / 1000) s"))
         do {
-            let pool = try pool(for: endpoint, Promise(cancellation, timeout: timeout))
+            let pool = try pool(for: route, to: place, Promise(cancellation, timeout: timeout))
             defer { withExtendedLifetime(pool) {} }
             let promise = Promise<HTTPAnswer>(cancellation, timeout: timeout)
             guard
@@ -77,29 +87,34 @@ final class HTTPTransport: Sendable {
                     body: body.map { body in .stream(contentLength: Int64(body.readableBytes)) { Self.write(body, to: $0) } })
             else { throw StoreError(.invalidSetting, "\(endpoint) is not an address that can be used") }
             let task = pool.client.execute(request: sent, delegate: Receiver(promise, maxBytes: maxBytes))
-            task.futureResult.whenComplete { promise.complete($0.mapError { Self.failure($0, at: endpoint) }) }
+            task.futureResult.whenComplete { promise.complete($0.mapError { Self.failure($0, at: place) }) }
             defer { task.cancel() }
             return try promise.wait()
         } catch let error as StoreError {
-            if error.code == .unreachable { pools.withLock { $0[endpoint.address] = nil } }
+            if error.code == .unreachable { pools.withLock { $0[route] = nil } }
             throw error
-        } catch { throw Self.failure(error, at: endpoint) }
+        } catch { throw Self.failure(error, at: place) }
     }
 
     /// - Parameter promise: waits for the address, if it must be looked up.
-    private func pool(for endpoint: Endpoint, _ promise: Promise<String?>) throws(StoreError) -> Pool {
-        let host = endpoint.address
-        if let pool = pools.withLock({ $0[host] }), .now < pool.expiry { return pool }
+    private func pool(for route: Route, to place: String, _ promise: Promise<String?>) throws(StoreError) -> Pool {
+        let host = route.proxy?.address ?? route.server
+        if let pool = pools.withLock({ $0[route] }), .now < pool.expiry { return pool }
         var configuration = configuration
         if SocketAddress(literal: host.host) == nil {
             Connector(timeout: Self.connectTimeout).connect(to: host, on: Self.loop) { channel -> String? in
                 defer { channel.close(promise: nil) }
                 return channel.remoteAddress?.ipAddress
-            }.whenComplete { promise.complete($0.mapError { Self.failure($0, at: endpoint) }) }
+            }.whenComplete { promise.complete($0.mapError { Self.failure($0, at: place) }) }
             configuration.dnsOverride[host.host] = try promise.wait()
         }
+        if let proxy = route.proxy {
+            let address = configuration.dnsOverride.removeValue(forKey: host.host) ?? host.host
+            configuration.proxy = .server(
+                host: address, port: Int(host.port), authorization: proxy.login.map { .basic(username: $0.user, password: $0.password) })
+        }
         let pool = Pool(configuration)
-        pools.withLock { $0[host] = pool }
+        pools.withLock { $0[route] = pool }
         return pool
     }
 
@@ -113,18 +128,22 @@ final class HTTPTransport: Sendable {
         return writer.write(.byteBuffer(slice)).flatMap { [rest] in loop.flatSubmit { write(rest, to: writer) } }
     }
 
-    private static func failure(_ error: any Error, at endpoint: Endpoint) -> StoreError {
+    private static func failure(_ error: any Error, at place: String) -> StoreError {
         if let error = error as? StoreError { return error }
         var reason = ConnectionReason.describe(error)
         // In full, the library's errors would show the headers.
         if let error = error as? HTTPClientError { reason = error.shortDescription.lowercased() }
+        if error as? HTTPClientError == .proxyAuthenticationRequired { reason = "the proxy needs a user and the right password" }
+        if error as? HTTPClientError == .invalidProxyResponse {
+            reason = "the proxy refuses CONNECT or the password, or does not reach the server"
+        }
         if error is HTTPParserError { reason = "the answer is cut, or is not HTTP" }
         switch ConnectionReason.tlsName(of: error) {
         case "CERTIFICATE_VERIFY_FAILED": reason += "; if it has an authority of its own, write ca=FILE in the URL"
         case "WRONG_VERSION_NUMBER": reason += "; write http:// instead"
         default: break
         }
-        return StoreError(.unreachable, "the connection to \(endpoint) failed: \(reason)")
+        return StoreError(.unreachable, "the connection to \(place) failed: \(reason)")
     }
 
     /// Collects an answer.

@@ -49,6 +49,14 @@ struct HTTPAnswer: Sendable {
         return StoreError(code, "\(cause) (\(details))")
     }
 
+    /// The codes that are repeated with any status. They include all that botocore repeats (`retries/standard.py`).
+    private static let temporaryCodes: Set<String> = [
+        "BandwidthLimitExceeded", "EC2ThrottledException", "IDPCommunicationError", "InternalError", "LimitExceededException",
+        "OperationAborted", "PriorRequestNotComplete", "ProvisionedThroughputExceededException", "RequestLimitExceeded", "RequestThrottled",
+        "RequestThrottledException", "RequestTimeout", "RequestTimeoutException", "ServiceUnavailable", "SlowDown", "ThrottledException",
+        "Throttling", "ThrottlingException", "TooManyRequestsException", "TransactionInProgressException",
+    ]
+
     private var isOverloaded: Bool { status == 408 || status == 429 || status >= 500 && status != 501 }
 
     private func meaning(of name: String, region: String?) -> (StoreError.Code, String) {
@@ -68,8 +76,7 @@ struct HTTPAnswer: Sendable {
         case "EntityTooLarge": (.tooLarge, "the object is too large for the store")
         case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded": (.full, "the store is full")
         case "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody": (.unavailable, "the bytes were damaged on their way to the store")
-        case "SlowDown", "InternalError", "ServiceUnavailable", "RequestTimeout", "OperationAborted", "Throttling", "IDPCommunicationError",
-            _ where isOverloaded:
+        case _ where isOverloaded || Self.temporaryCodes.contains(name):
             (.unavailable, "the store is overloaded or has a fault")
         case _ where status == 401 || status == 403: (.denied, "access is denied; check the policy of the bucket and of the access key")
         default: (.refused, "the store refuses the request")

@@ -10,6 +10,8 @@ struct HTTPRequest: Sendable {
     var query: [String: String] = [:]
     /// The names are in lower case.
     var headers: [String: String] = [:]
+    /// Whether no proxy may be used. A proxy would ask the metadata service of its own machine, and would see the credentials.
+    var isDirect = false
 
     var url: String { endpoint.description + path + (query.isEmpty ? "" : "?" + Self.encoded(query)) }
 
@@ -25,7 +27,8 @@ struct HTTPRequest: Sendable {
     /// - Parameters:
     ///   - bodyDigest: SHA-256 of the body.
     ///   - time: seconds since 1970.
-    func signed(by credentials: StoreCredentials, region: String, bodyDigest: [UInt8], at time: Int) -> HTTPRequest {
+    func signed(by credentials: StoreCredentials, region: String, service: String = "s3", bodyDigest: [UInt8], at time: Int) -> HTTPRequest
+    {
         var request = self
         let stamp = CompactTime.text(UInt64(clamping: time))
         request.headers["host"] = endpoint.authority
@@ -37,7 +40,7 @@ struct HTTPRequest: Sendable {
         let lines = [method, path, Self.encoded(query)] + headers.map { "\($0):\($1)" } + ["", names, hex(bodyDigest)]
         let canonical = Array(lines.joined(separator: "\n").utf8)
 
-        let scopeParts = [String(stamp.prefix(8)), region, "s3", "aws4_request"]
+        let scopeParts = [String(stamp.prefix(8)), region, service, "aws4_request"]
         let scope = scopeParts.joined(separator: "/")
         let key = scopeParts.reduce(Array("AWS4\(credentials.secretAccessKey)".utf8), hmac)
         let signature = hmac(key, "AWS4-HMAC-SHA256\n\(stamp)\n\(scope)\n\(hex(sha256(canonical.span.bytes)))")

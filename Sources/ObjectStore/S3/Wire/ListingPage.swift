@@ -30,16 +30,21 @@ struct ListingPage: Sendable {
             return String(decoding: key.utf8.dropFirst(root.utf8.count), as: UTF8.self)
         }
         let start = query.startAfter ?? ""
+        var previous = ""
         for entry in document.children {
             if entry.name == "Contents" {
                 let name = try name(entry["Key"])
                 guard ObjectNames.isValid(name) else { continue }
                 guard let bytes = entry["Size"].flatMap({ UInt64($0) }), let time = entry["LastModified"].flatMap(WireTime.seconds(iso:))
                 else { throw malformed }
-                guard ObjectNames.precedes(listing.objects.last?.name ?? start, name) else {
+                guard ObjectNames.precedes(previous, name) else {
                     throw StoreError(.refused, "the store does not list names in their order; a directory bucket cannot be used")
                 }
-                listing.objects.append(.init(name: name, bytes: bytes, modifiedAt: UInt64(clamping: time)))
+                previous = name
+                // In a bucket with versions, SeaweedFS also lists the start itself.
+                guard ObjectNames.precedes(start, name) else { continue }
+                let coldClass = entry["StorageClass"].flatMap { ["GLACIER", "DEEP_ARCHIVE"].contains($0) ? $0 : nil }
+                listing.objects.append(.init(name: name, bytes: bytes, modifiedAt: UInt64(clamping: time), coldClass: coldClass))
             } else if entry.name == "CommonPrefixes" {
                 let name = try name(entry["Prefix"])
                 if name.hasSuffix("/"), ObjectNames.isValid(name.dropLast()), ObjectNames.precedes(start, name) {

@@ -4,8 +4,16 @@ import Common
 enum WireTime {
     private static let months: [Substring] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
 
-    /// Reads `2026-12-25T21:30:00Z`. A fraction of the second is dropped.
-    static func seconds(iso text: String) -> Int? { seconds(of: text.prefix(19).split { "-T: ".contains($0) }) }
+    /// Reads `2026-12-25T21:30:00Z`, also with an offset such as `+01:00`. A fraction of the second is dropped.
+    static func seconds(iso text: String) -> Int? {
+        guard let time = seconds(of: text.prefix(19).split { "-T: ".contains($0) }) else { return nil }
+        let zone = text.dropFirst(19).drop { $0 != "+" && $0 != "-" }
+        guard let sign = zone.first else { return time }
+        let digits = zone.dropFirst().filter { $0 != ":" }
+        guard digits.count == 2 || digits.count == 4, let number = UInt16(digits) else { return nil }
+        let minutes = digits.count == 2 ? Int(number) * 60 : Int(number) / 100 * 60 + Int(number) % 100
+        return time + (sign == "+" ? -60 : 60) * minutes
+    }
 
     /// Reads the header `Date`: `Fri, 25 Dec 2026 21:30:00 GMT`.
     static func seconds(http text: String) -> Int? {

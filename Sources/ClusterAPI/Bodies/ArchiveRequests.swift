@@ -1,0 +1,71 @@
+/// A change of the archive, with its body.
+package enum ArchiveRequest: Hashable, Sendable {
+    /// The code of the error with which the leader answers while it waits for the store. The same request then gets the result.
+    package static let workingCode: String = "archive_working"
+
+    case set(ArchiveChange)
+    case off
+    case resume(ArchiveResumption)
+    case purge(ArchivePurgeRequest)
+}
+
+/// The body of `PUT /v1/archive`. A setting that is left out stays as it is.
+package struct ArchiveChange: RequestParameters {
+    @Field("s3://BUCKET/PREFIX with parameters, or file:///FOLDER. Required if there is no archive yet.")
+    package var url: String?
+    @Field("Replaces the stored credentials, together with secret_access_key. An empty text removes them.")
+    package var accessKeyID: String?
+    @Field("The secret of access_key_id. It is stored encrypted.")
+    package var secretAccessKey: String?
+    @Field("The token of temporary credentials.")
+    package var sessionToken: String?
+    @Field("Secret keys of age. The first one encrypts from now on. Earlier keys are kept to decrypt.")
+    package var keys: [String]?
+    @Field("How often new transactions are uploaded: seconds, or a text like 5s.")
+    package var interval: AgeAmount?
+    @Field("The oldest segments are deleted while the archive is larger: bytes, or a text like 2TiB. Null for no limit.")
+    package var retainBytes: Limit<ByteAmount>?
+    @Field("Segments are deleted this long after their last event arrived: seconds, or a text like 730d. Null for no limit.")
+    package var retainAge: Limit<AgeAmount>?
+    @Field("Whether segments that are not archived stay if a disk is nearly full, or are purged.")
+    package var whenFull: ArchiveAnswer.WhenFull?
+    @Field("Whether to begin again from the nodes' log, if the URL does not have the cluster's archive.")
+    package var new: Bool?
+    @Field("Whether an endpoint on another machine may be used without TLS.")
+    package var insecure: Bool?
+
+    package init() {}
+
+    package init(url: String? = nil) { self.url = url }
+}
+
+/// The body of `POST /v1/archive/resume`.
+package struct ArchiveResumption: RequestParameters {
+    @Field("Whether to go on although the last timeline is missing, or another cluster writes to it.")
+    package var force: Bool?
+
+    package init() {}
+
+    package init(force: Bool) { self.force = force }
+}
+
+/// The body of `POST /v1/archive/purge`: one of the first three says which archived segments to delete.
+package struct ArchivePurgeRequest: RequestParameters {
+    @Field("Purge files whose transactions are all in this set.")
+    package var toGTIDSet: String?
+    @Field("Delete the oldest segments while the archive is larger: bytes, or a text like 2TiB.")
+    package var keepBytes: ByteAmount?
+    @Field("Purge files whose last event arrived longer ago: seconds, or a text like 7d.")
+    package var keepAge: AgeAmount?
+    @Field("Whether nothing is purged, and the answer says what would be.")
+    package var dryRun: Bool?
+
+    package init() {}
+
+    package init(toGTIDSet: String? = nil, keepBytes: ByteAmount? = nil, keepAge: AgeAmount? = nil, dryRun: Bool) {
+        self.toGTIDSet = toGTIDSet
+        self.keepBytes = keepBytes
+        self.keepAge = keepAge
+        self.dryRun = dryRun
+    }
+}
