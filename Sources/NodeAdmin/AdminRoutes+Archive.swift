@@ -8,6 +8,8 @@ package protocol ArchiveBackend: Sendable {
     func turnArchiveOff() async throws(AdminError) -> ArchiveAnswer
     func resumeArchive(_ resumption: ArchiveResumption) async throws(AdminError) -> ArchiveAnswer
     func purgeArchive(_ request: ArchivePurgeRequest) async throws(AdminError) -> PurgeAnswer
+    func verifyArchive() async throws(AdminError) -> ArchiveAnswer
+    func acceptArchiveHole(_ acceptance: ArchiveAcceptance) async throws(AdminError) -> ArchiveAnswer
 }
 
 extension AdminRoutes {
@@ -23,6 +25,8 @@ extension AdminRoutes {
             .change(
                 .post, "/v1/archive/purge", "Deletes the oldest archived segments, or answers which it would delete.",
                 body: node.purgeArchive),
+            .change(.post, "/v1/archive/verify", "Checks the names and trailers of all archived segments now.", node.verifyArchive),
+            .change(.post, "/v1/archive/accept", "Gives up the segments of one hole, and ends its alert.", body: node.acceptArchiveHole),
         ]
     }
 }

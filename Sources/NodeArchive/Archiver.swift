@@ -21,9 +21,12 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
         var tail: LogState?
         var writerFailure: ArchiveFailure?
         var keeperFailure: ArchiveFailure?
+        var surveyFailure: ArchiveFailure?
         var accessFailure: ArchiveFailure?
         var reachesStore: Bool?
         var oldestTime: UInt64?
+        var publicKeys: [String] = []
+        var isDeletionDenied = false
     }
 
     /// How often the threads look for work. They are not woken by commits, which would pay for that.
@@ -31,6 +34,8 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
     private static let otherPollMilliseconds: UInt64 = 1000
     /// Compression gets a third of the processor time of a thread that commits, if both want the same core.
     private static let niceness: Int32 = 5
+    /// A store that hangs fails only after a minute. Without any answer for this long, the node does not count as reaching it.
+    private static let firstAnswerMilliseconds: UInt64 = 3000
 
     package let operations: ArchiveOperations
     private let host: ConsensusHost
@@ -74,24 +79,83 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
     /// Any thread may read it. It does not wait for the store.
     package var report: ArchiveReport {
         let (term, snapshot) = (host.leadingTerm, host.snapshot)
-        guard let settings = snapshot.state.settings.archive else { return ArchiveReport() }
+        guard let committed = snapshot.state.settings.archive else { return ArchiveReport() }
         return monitor.locked {
-            let found = session?.key == ArchiveSession.Key(term: term, settings) ? findings : Findings()
-            var report = ArchiveReport(
-                reachesStore: found.reachesStore, accessFailure: found.accessFailure,
-                damage: opener.damage.first(in: settings)?.error.description)
+            let current = session.flatMap { $0.key == ArchiveSession.Key(term: term, committed) ? $0 : nil }
+            let (found, settings, now) = (current == nil ? Findings() : findings, current?.settings ?? committed, host.uptime)
+            var report = ArchiveReport(reachesStore: found.reachesStore, accessFailure: found.accessFailure, publicKeys: found.publicKeys)
+            if let current, found.reachesStore == nil, now >= current.beganAt + Self.firstAnswerMilliseconds {
+                let silence = ArchiveError(.temporary, settings.url, "the store has not answered yet")
+                (report.reachesStore, report.accessFailure) = (false, ArchiveFailure(silence, after: nil, at: host.time))
+            }
+            let suspect = opener.damage.suspects(in: settings).last
+            let unlogged = settings.holes.first { !committed.findings.covers($0.indexes) }
+            (report.damage, report.damagedIndex) = (unlogged?.reason ?? suspect?.error.description, suspect?.index)
             guard term != nil else { return report }
             let end = archivedEnd(found.tail, settings)
             let index = end?.index ?? settings.archivedBelow - min(settings.archivedBelow, 1)
             report.writing = ArchiveReport.Writing(
-                isCompared: found.isCompared, archivedIndex: index, archivedGTIDs: end?.executed ?? settings.purged,
-                lagSeconds: Double(lag.milliseconds(after: index, at: host.uptime)) / 1000,
+                isCompared: found.isCompared, archivedIndex: index,
+                lagSeconds: Double(lag.milliseconds(after: index, at: now)) / 1000,
                 pendingBytes: pendingBytes(after: end, snapshot),
                 failure: found.writerFailure ?? found.keeperFailure, oldestTime: found.oldestTime,
-                conflict: settings.pause == .conflict ? conflict ?? session?.conflict : nil)
+                conflict: settings.pause == .conflict ? conflict ?? session?.conflict : nil,
+                checkAgeSeconds: current?.surveys.finishedAt.map { (now - min(now, $0)) / 1000 }, isDeletionDenied: found.isDeletionDenied)
+            report.writing?.setGTIDs(at: end, settings)
             return report
         }
     }
+
+    // MARK: - Checks
+
+    /// Lets the leader read the segments that other members cannot read. Until they can, the nodes keep them.
+    ///
+    /// - Parameter indexes: ``ArchiveReport/damagedIndex`` of the other members.
+    package func setReportedSuspects(_ indexes: [UInt64]) { monitor.locked { session?.setReportedSuspects(indexes) } }
+
+    /// The first segment that the nodes must keep for the archive. Without `floor`, the store is not asked, and the call does not block.
+    ///
+    /// - Parameters:
+    ///   - floor: the first segment that a purge would leave. The store is asked for the segments before it, which may take some seconds.
+    ///   - trustsRecord: whether the recorded segments may be purged if the store does not answer.
+    package func neededIndex(checkingBelow floor: UInt64?, trustsRecord: Bool) -> UInt64 {
+        guard let session = presentSession(), let settings = session.settings else { return 0 }
+        guard let floor else { return session.neededIndex(settings) }
+        do { return try session.provenIndex(below: floor, settings) } catch {
+            logger.debug("the archive cannot show that it has the segments that are to be purged: \(error)")
+            return trustsRecord && !error.isDamage ? session.neededIndex(settings) : 0
+        }
+    }
+
+    /// Checks all recorded segments as the daily check does, and blocks until that is done.
+    ///
+    /// - Throws: ``ArchiveRefusal`` if this node does not lead, or the check fails.
+    package func survey() throws(ArchiveRefusal) {
+        guard host.snapshot.state.settings.archive != nil else { throw .off }
+        guard let session = presentSession(), session.key.term != nil else { throw .notLeader }
+        let request = session.requestSurvey()
+        while session.surveys.finished < request {
+            guard let settings = session.settings else { throw .changed }
+            let failure = monitor.locked {
+                _ = monitor.wait(until: .inMilliseconds(Self.leaderPollMilliseconds))
+                return findings.surveyFailure ?? (settings.isTimelineStored ? nil : findings.writerFailure)
+            }
+            if let failure {
+                throw ArchiveRefusal(
+                    .store, "the archive cannot be checked: \(failure.message)", hint: "Look at kingbus-ctl archive status.")
+            }
+        }
+    }
+
+    /// A request may come before the thread has noticed an election or a change.
+    private func presentSession() -> ArchiveSession? {
+        monitor.locked {
+            if !isStopped { follow() }
+            return session
+        }
+    }
+
+    // MARK: - Progress
 
     /// The state after the last entry that the archive has; nil if the nodes have purged what follows it.
     private func archivedEnd(_ tail: LogState?, _ settings: ArchiveSettings) -> LogState? {
@@ -139,6 +203,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
             } publish: {
                 ($0.keeperFailure, $0.accessFailure) = (keeper.failure, keeper.accessFailure)
                 ($0.reachesStore, $0.oldestTime) = (keeper.reachesStore, keeper.oldestTime)
+                ($0.publicKeys, $0.isDeletionDenied, $0.surveyFailure) = (keeper.publicKeys, keeper.isDeletionDenied, keeper.surveyFailure)
             }
         }.detach()
         guard session.key.term != nil else { return }

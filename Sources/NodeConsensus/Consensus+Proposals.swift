@@ -113,7 +113,8 @@ extension Consensus {
         guard floor > committed.snapshot.state.purgeFloor, floor > raft.log.firstIndex else { return completion(.committed) }
         guard floor <= appliedIndex, log.catalog.segment(holding: floor)?.firstIndex == floor else { return completion(.rejected) }
         // The last settings count, committed or not: they are committed before this entry is.
-        guard force || floor <= factory.state.settings.archive?.archivedBelow ?? .max else { return completion(.rejected) }
+        let needed = factory.state.settings.archive?.neededIndex(withLogFrom: log.catalog.purgeFloor(factory.state))
+        guard force || floor <= needed ?? .max else { return completion(.rejected) }
         // An earlier purge that is not committed yet may be lost. So a repeated request gets an entry of its own.
         let floor = max(floor, factory.state.purgeFloor)
         let term = raft.term

@@ -86,7 +86,7 @@ package struct ArchiveKeys: Equatable, Sendable {
     package var isEmpty: Bool { keys.isEmpty }
 
     /// The public keys, such as `age1…`. They are not secret.
-    var recipients: [String] { keys.map { String(decoding: Bech32.encode($0.publicKey, prefix: "age"), as: UTF8.self) } }
+    package var recipients: [String] { keys.map { String(decoding: Bech32.encode($0.publicKey, prefix: "age"), as: UTF8.self) } }
 
     /// The keys as a file that `age` and ``init(keyFile:)`` read.
     package var keyFile: SecretBytes {

@@ -60,16 +60,64 @@ package struct ArchiveAnswer: APIObject {
     package var lagSeconds: Double?
     @Field("The size of the part of the log that is not archived. Null if it is not known.")
     package var pendingBytes: UInt64?
-    @Field("The transactions that the archive has without a hole. Null if they are not known.")
+    @Field("The transactions that the archive has, together with those before it. Null if they are not known.")
     package var archivedGTIDSet: String?
     @Field("The transactions before the archive's first segment.")
     package var purgedGTIDSet: String?
     @Field("Whether each member can read the archive.")
     package var nodes: [ArchiveAccess] = []
+    /// Release 0.5.0 does not send the fields from here on.
+    @Field("The transactions that the cluster never had, and those of accepted holes. Absent if they are not known.", .newer)
+    package var lostGTIDSet: String?
+    @Field("The public keys of the cluster's keys. The first one encrypts. Absent if they are not known.", .newer)
+    package var publicKeys: [String]?
+    @Field("How long ago the leader has checked the names and trailers of all segments. Absent if it has not yet.", .newer)
+    package var checkAgeSeconds: UInt64?
+    @Field("How many bytes a second the leader reads to check all bytes; 0 if it does not.", .newer)
+    package var checkRate: UInt64?
+    @Field("When the last check of all bytes ended: RFC 3339, UTC. Absent if none has.", .newer)
+    package var readTime: String?
+    @Field("Whether the store refuses to delete purged segments. Absent if it is not known.", .newer)
+    package var deletionDenied: Bool?
+    @Field("The places at which the archive cannot be read.", .newer)
+    package var holes: [ArchiveHoleAnswer]?
+    @Field("The alerts of the status that concern the archive.", .newer)
+    package var alerts: [AlertAnswer]?
 
     package init() {}
 
     package init(state: State) { self.state = state }
+}
+
+/// Archived segments in a row that cannot be read.
+package struct ArchiveHoleAnswer: APIObject {
+    @Field("The first entry of the first one. It names the hole.")
+    package var firstIndex: UInt64
+    @Field("Their transactions. Null if they are not known.")
+    package var gtidSet: String?
+    @Field("What is wrong with the first one.")
+    package var reason: String
+    @Field("Whether a person has given them up.")
+    package var accepted: Bool
+
+    package init() {}
+
+    package init(firstIndex: UInt64, gtidSet: String?, reason: String, accepted: Bool) {
+        self.firstIndex = firstIndex
+        self.gtidSet = gtidSet
+        self.reason = reason
+        self.accepted = accepted
+    }
+}
+
+/// The body of `POST /v1/archive/accept`.
+package struct ArchiveAcceptance: RequestParameters {
+    @Field("The first_index of the hole.")
+    package var firstIndex: WholeNumber
+
+    package init() {}
+
+    package init(firstIndex: UInt64) { self.firstIndex = WholeNumber(firstIndex) }
 }
 
 /// Whether a member can read the archive.

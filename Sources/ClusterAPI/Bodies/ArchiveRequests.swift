@@ -29,6 +29,8 @@ package struct ArchiveChange: RequestParameters {
     package var retainAge: Limit<AgeAmount>?
     @Field("Whether segments that are not archived stay if a disk is nearly full, or are purged.")
     package var whenFull: ArchiveAnswer.WhenFull?
+    @Field("How much of the archive the leader reads each second to check all bytes: bytes, or a text like 2MiB. 0 for none.")
+    package var checkRate: ByteAmount?
     @Field("Whether to begin again from the nodes' log, if the URL does not have the cluster's archive.")
     package var new: Bool?
     @Field("Whether an endpoint on another machine may be used without TLS.")

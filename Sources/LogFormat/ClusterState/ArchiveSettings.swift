@@ -34,9 +34,12 @@ package struct ArchiveSettings: Hashable, Sendable {
     package static let maxKeys = 16
     package static let maxTimelines = 64
     package static let defaultIntervalMilliseconds: UInt64 = 5000
+    package static let defaultCheckRate: UInt64 = 2 << 20
 
-    /// `s3://…` or `file://…`, without secrets.
-    package var url: String
+    /// `s3://…` or `file://…`, without secrets. The bytes at a new one have not been read yet.
+    package var url: String {
+        didSet { if url != oldValue { (findings.readBelow, findings.readAt) = (nil, nil) } }
+    }
     /// The store's credentials, sealed with the key of the secret file. If it is empty, each node finds its own.
     package var sealedCredentials: [UInt8] = []
     /// The keys of age, each sealed as its line in a key file. The first one encrypts, and all decrypt. Empty without encryption.
@@ -48,6 +51,8 @@ package struct ArchiveSettings: Hashable, Sendable {
     /// Segments are deleted while ``byteCount`` is larger than this.
     package var retainBytes: UInt64?
     package var whenFull = WhenFull.wait
+    /// How fast the leader reads all archived segments again: bytes a second, before compression. With 0, it does not.
+    package var checkRate: UInt64 = Self.defaultCheckRate
 
     /// The oldest first, and never empty. The cluster writes the last one. The first ones may end below ``floor``, until their segments are deleted.
     package var timelines: [Timeline]
@@ -68,6 +73,8 @@ package struct ArchiveSettings: Hashable, Sendable {
     package var isDetached = false
     /// When segments were last lost for the archive: seconds since 1970.
     package var lastGapAt: UInt64?
+    /// Its holes may reach beyond the recorded segments; ``holes`` do not.
+    package var findings: ArchiveFindings = ArchiveFindings()
 
     /// An empty archive that begins with the first segment of `timeline`.
     ///
@@ -93,7 +100,7 @@ extension ArchiveSettings {
         static let url: UInt16 = 1, credentials: UInt16 = 2, key: UInt16 = 3, interval: UInt16 = 4, retainAge: UInt16 = 5
         static let retainBytes: UInt16 = 6, whenFull: UInt16 = 7, timeline: UInt16 = 8, timelineStored: UInt16 = 9, floor: UInt16 = 10
         static let purged: UInt16 = 11, archivedBelow: UInt16 = 12, segmentCount: UInt16 = 13, byteCount: UInt16 = 14, pause: UInt16 = 15
-        static let lastGapAt: UInt16 = 16, detached: UInt16 = 17
+        static let lastGapAt: UInt16 = 16, detached: UInt16 = 17, findings: UInt16 = 18, checkRate: UInt16 = 19
     }
 
     func encoded() -> [UInt8] {
@@ -119,6 +126,8 @@ extension ArchiveSettings {
         writer.field(Tag.pause, pause?.rawValue)
         writer.field(Tag.lastGapAt, lastGapAt)
         if isDetached { writer.field(Tag.detached, true) }
+        if findings != ArchiveFindings() { writer.field(Tag.findings, findings.encoded()) }
+        if checkRate != Self.defaultCheckRate { writer.field(Tag.checkRate, checkRate) }
         return writer.bytes
     }
 
@@ -147,6 +156,8 @@ extension ArchiveSettings {
             case Tag.pause: pause = .some(try fields.word(value) as Pause)
             case Tag.lastGapAt: lastGapAt = try fields.integer(value)
             case Tag.detached: isDetached = try fields.integer(value) != 0
+            case Tag.findings: findings = try ArchiveFindings(decoding: value)
+            case Tag.checkRate: checkRate = try fields.integer(value)
             default: throw fields.unknownField()
             }
         }

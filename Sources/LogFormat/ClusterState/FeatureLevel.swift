@@ -117,6 +117,8 @@ extension ClusterSettings {
         Addition("an archive", .five) { $0.archive != nil },
         Addition("a failover that stays in its zone", .six) { !$0.failover.policy.crossesZones },
         Addition("a detached archive", .six) { $0.archive?.isDetached == true },
+        Addition("what the archive's check has found", .six) { $0.archive.map { $0.findings != ArchiveFindings() } ?? false },
+        Addition("the rate of the archive's check", .six) { $0.archive.map { $0.checkRate != ArchiveSettings.defaultCheckRate } ?? false },
     ]
 
     /// Something is set that some members cannot read.

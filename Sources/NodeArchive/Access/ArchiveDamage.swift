@@ -2,7 +2,8 @@ import Archive
 import LogFormat
 import Synchronization
 
-/// The archived segments that this node could not use. Each is remembered until it was read without an error, or is purged. Any thread may use it.
+/// The archived segments that this node could not use. Each is remembered until it was read without an error, is purged, or is
+/// in a hole that the leader has noted. Any thread may use it.
 package final class ArchiveDamage: Sendable {
     private static let maxSegments = 64
 
@@ -22,11 +23,18 @@ package final class ArchiveDamage: Sendable {
         }
     }
 
-    /// The oldest one among the recorded segments. A reader may also have missed a segment because it was purged.
-    func first(in settings: ArchiveSettings) -> (index: UInt64, error: ArchiveError)? {
-        let recorded = settings.floor..<settings.archivedBelow
-        return errors.withLock { $0.filter { recorded.contains($0.key) }.min { $0.key < $1.key } }.map { ($0.key, $0.value) }
+    /// Oldest first. A reader may also have missed a segment because it was purged.
+    func suspects(in settings: ArchiveSettings) -> [(index: UInt64, error: ArchiveError)] {
+        errors.withLock { errors in
+            errors = errors.filter { !settings.findings.covers($0.key..<$0.key + 1) }
+            return errors.filter { settings.isUnnoted($0.key) }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        }
     }
 
     func forget(_ index: UInt64) { errors.withLock { $0[index] = nil } }
+}
+
+extension ArchiveSettings {
+    /// Whether the segment is recorded, and in no hole.
+    func isUnnoted(_ index: UInt64) -> Bool { (floor..<archivedBelow).contains(index) && !findings.covers(index..<index + 1) }
 }

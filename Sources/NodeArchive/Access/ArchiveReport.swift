@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 
 /// What a node knows about the archive beyond the settings, for status, alerts and metrics.
 package struct ArchiveReport: Hashable, Sendable {
@@ -6,10 +7,13 @@ package struct ArchiveReport: Hashable, Sendable {
     package struct Writing: Hashable, Sendable {
         /// False until the leader has found that all objects in the store are from its log, and while the archive is paused.
         package var isCompared: Bool = false
-        /// The last entry that the archive has without a hole.
+        /// The last entry that the archive has.
         package var archivedIndex: UInt64 = 0
-        /// The transactions up to that entry, together with those before the archive's first segment.
-        package var archivedGTIDs: GTIDSet = GTIDSet()
+        /// The transactions up to that entry, together with those before the archive's first segment, and without those of holes and those
+        /// that the log has skipped. Nil if the transactions of a hole are not known.
+        package var archivedGTIDs: GTIDSet?
+        /// The transactions up to that entry that the log never had, and those of accepted holes.
+        package var lostGTIDs: GTIDSet = GTIDSet()
         /// How long the oldest visible entry that is not archived has waited, as far as this node has seen.
         package var lagSeconds: Double = 0
         /// The size of the log after ``archivedIndex``.
@@ -20,6 +24,10 @@ package struct ArchiveReport: Hashable, Sendable {
         package var oldestTime: UInt64?
         /// The object because of which this leader has paused the archive.
         package var conflict: String?
+        /// The seconds since it has checked all recorded segments; nil if it has not yet.
+        package var checkAgeSeconds: UInt64?
+        /// Whether the store has refused to delete purged segments.
+        package var isDeletionDenied: Bool = false
     }
 
     /// Nil unless this node leads a cluster that has an archive.
@@ -28,8 +36,26 @@ package struct ArchiveReport: Hashable, Sendable {
     package var reachesStore: Bool?
     /// Why it has not.
     package var accessFailure: ArchiveFailure?
-    /// A recorded segment that is missing or cannot be read, as this node has found: a phrase that names the object.
+    /// A recorded segment that is missing or cannot be read, as this node has found, and that is not noted in the log: a phrase that names the object.
     package var damage: String?
+    /// That segment's first index.
+    package var damagedIndex: UInt64?
+    /// Of the cluster's keys, as `age1…`. The first one encrypts.
+    package var publicKeys: [String] = []
+}
+
+extension ArchiveReport.Writing {
+    /// - Parameter end: the state after ``archivedIndex``, if the node has it.
+    mutating func setGTIDs(at end: LogState?, _ settings: ArchiveSettings) {
+        let (holes, lost) = (settings.holes, end?.lost ?? GTIDSet())
+        lostGTIDs = holes.filter(\.isAccepted).compactMap(\.gtids).reduce(lost) { $0.union($1) }
+        var archived = holes.compactMap(\.gtids).reduce((end?.executed ?? settings.purged).subtracting(lost)) { $0.subtracting($1) }
+        // What the upstream had purged before the first contact counts like the transactions before the first segment.
+        for entry in lost.entries {
+            if let first = entry.ranges.first, first.lowerBound == 1 { archived.insert(source: entry.source, tag: entry.tag, range: first) }
+        }
+        archivedGTIDs = holes.allSatisfy { $0.gtids != nil || $0.isAccepted } ? archived : nil
+    }
 }
 
 /// Work that has failed, and has not succeeded since.

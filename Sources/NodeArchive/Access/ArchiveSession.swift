@@ -25,16 +25,31 @@ final class ArchiveSession: Sendable {
         var archive: ArchiveStore?
         var isCancelled = false
         var conflict: String?
+        /// Below feature level 6, the log cannot have them.
+        var unlogged: ArchiveFindings?
+        var reportedSuspects: [UInt64] = []
+        var surveys = Surveys()
+    }
+
+    /// The numbers of the last request for a survey, and of the last one that a whole survey has followed. A takeover is the first request.
+    struct Surveys {
+        var requested: UInt64 = 1
+        var finished: UInt64 = 0
+        /// The uptime when the last one ended.
+        var finishedAt: UInt64?
     }
 
     let host: any ArchiveHost
     let opener: ArchiveOpener
     let logger: Logger
     let key: Key
+    /// Milliseconds of uptime.
+    let beganAt: UInt64
     private let state = Mutex(State())
 
     init(_ key: Key, host: any ArchiveHost, opener: ArchiveOpener, logger: Logger) {
         (self.key, self.host, self.opener, self.logger) = (key, host, opener, logger)
+        beganAt = host.uptime
     }
 
     var isCancelled: Bool { state.withLock { $0.isCancelled } }
@@ -42,12 +57,46 @@ final class ArchiveSession: Sendable {
     /// The object because of which this session has paused the archive.
     var conflict: String? { state.withLock { $0.conflict } }
 
-    /// The committed settings; nil if the session is over.
+    /// The committed settings, with the findings that the log cannot have; nil if the session is over.
     var settings: ArchiveSettings? {
-        guard !isCancelled, let settings = host.snapshot.state.settings.archive, Key(term: host.leadingTerm, settings) == key else {
+        guard !isCancelled, var settings = host.snapshot.state.settings.archive, Key(term: host.leadingTerm, settings) == key else {
             return nil
         }
+        if let unlogged = state.withLock({ $0.unlogged }) { settings.findings = unlogged }
         return settings
+    }
+
+    var surveys: Surveys { state.withLock { $0.surveys } }
+
+    /// - Returns: the request's number.
+    func requestSurvey() -> UInt64 {
+        state.withLock { state in
+            state.surveys.requested += 1
+            return state.surveys.requested
+        }
+    }
+
+    func finishSurvey(for request: UInt64) { state.withLock { ($0.surveys.finished, $0.surveys.finishedAt) = (request, host.uptime) } }
+
+    /// - Parameter indexes: the segments that other members cannot read at the moment.
+    func setReportedSuspects(_ indexes: [UInt64]) { state.withLock { $0.reportedSuspects = indexes } }
+
+    func reportedSuspects(in settings: ArchiveSettings) -> [UInt64] { state.withLock { $0.reportedSuspects }.filter(settings.isUnnoted) }
+
+    /// Commits a change of the findings, if it is one. Only the keeper's thread may call this.
+    func changeFindings(_ change: @escaping @Sendable (inout ArchiveFindings) -> Void) throws {
+        let (committed, unlogged) = (host.snapshot.state.settings, state.withLock { $0.unlogged })
+        guard let seen = settings else { throw ArchiveRefusal.changed }
+        let changed = { @Sendable (archive: ArchiveSettings) in
+            var findings = unlogged ?? archive.findings
+            findings.clamp(to: archive.floor..<archive.archivedBelow)
+            change(&findings)
+            findings.clamp(to: archive.floor..<archive.archivedBelow)
+            return findings
+        }
+        guard committed.featureLevel >= .six else { return state.withLock { $0.unlogged = changed(seen) } }
+        if changed(seen) != committed.archive?.findings { try self.change(seen) { $0.findings = changed($0) } }
+        state.withLock { $0.unlogged = nil }
     }
 
     /// Ends the requests that are under way. It does not block.
@@ -118,17 +167,39 @@ extension ArchiveHost {
         TimelineID(beganAt: max(time, others.max().map { $0.beganAt + 1 } ?? 0), random: random())
     }
 
-    /// Writes `timeline.json` of the committed timeline, and commits that.
-    func storeTimeline(of catalog: ArchiveCatalog, _ settings: ArchiveSettings, in term: UInt64) throws {
+    /// Writes `timeline.json` of the committed timeline.
+    func describeTimeline(of catalog: ArchiveCatalog) throws(ArchiveError) {
         try catalog.archive.write(
             Timeline(
                 id: catalog.timeline.id, clusterID: snapshot.state.clusterID, firstIndex: catalog.timeline.firstIndex,
                 ancestors: catalog.lineage.dropLast()))
+    }
+
+    /// Writes `timeline.json` of the committed timeline for the first time, and commits that.
+    func storeTimeline(of catalog: ArchiveCatalog, _ settings: ArchiveSettings, in term: UInt64) throws {
+        try describeTimeline(of: catalog)
         try change(settings, in: term) { $0.isTimelineStored = true }
     }
 }
 
 extension ArchiveStore {
+    /// When `timeline.json` was last written: seconds since 1970 by the store's clock. Nil if there is none.
+    func describedAt(_ id: TimelineID) throws(ArchiveError) -> UInt64? {
+        do { return try store.list(ListQuery(prefix: id.fileKey, limit: 1)).objects.first?.modifiedAt } catch {
+            throw ArchiveError(error, location(of: id.fileKey))
+        }
+    }
+
+    /// - Returns: false if the credentials may not delete the object. That is a protection against a stolen key, and not a failure.
+    @discardableResult
+    func deleteIfAllowed(_ name: some ObjectName) throws(ArchiveError) -> Bool {
+        do { try delete(name) } catch {
+            guard error.storeError?.code == .denied else { throw error }
+            return false
+        }
+        return true
+    }
+
     /// The newest timeline whose description can be read; nil if there is none. Each was checked against those before it, so all are of its cluster.
     func owner() throws(ArchiveError) -> Timeline? {
         for id in try timelineIDs().reversed() {
@@ -147,5 +218,6 @@ extension ArchiveSettings {
         timelines = [Timeline(id: id.description, firstIndex: first.firstIndex)]
         (floor, archivedBelow, purged) = (first.firstIndex, first.firstIndex, first.startState.executed)
         (isTimelineStored, segmentCount, byteCount, pause) = (false, 0, 0, nil)
+        findings = ArchiveFindings()
     }
 }

@@ -5,11 +5,11 @@ import Logging
 import NodeConsensus
 
 /// Looks after what the archive has already, for one session. Every node checks that it reaches the store. The leader also raises the floor, deletes
-/// the segments below it, and counts the others. One thread uses it, so none of this delays a piece. Its calls block.
+/// the segments below it, and checks and repairs the others. One thread uses it, so none of this delays a piece. Its calls block.
 struct ArchiveKeeper {
     /// In the order of their priority.
     enum Job: Hashable, CaseIterable {
-        case checkAccess, checkDamage, findOldest, raiseFloor, deleteSegments, count
+        case checkAccess, checkSuspects, findOldest, renewTimeline, raiseFloor, deleteSegments, repair, survey, readTail, scrub
     }
 
     /// A job runs again after some time, or as soon as one of the values that it depends on changes.
@@ -20,6 +20,7 @@ struct ArchiveKeeper {
 
     private static let second: UInt64 = 1000
     private static let hour = 3600 * second
+    private static let day = 24 * hour
     private static let accessMilliseconds = 300 * second
     /// A check of a segment that is missing costs one request. Other checks read the whole object.
     private static let missingMilliseconds = 10 * second
@@ -28,26 +29,39 @@ struct ArchiveKeeper {
     private let session: ArchiveSession
     private let rules: ArchiveRetentionRules
     private var comparison: ArchiveComparison
+    private var suspects: ArchiveSuspects
+    private var repair: ArchiveRepair
+    private var survey: ArchiveSurvey
+    private var scrub: ArchiveScrub
     private var runs: [Job: Run] = [:]
     private var failures: [Job: ArchiveFailure] = [:]
     private(set) var reachesStore: Bool?
     private(set) var oldestTime: UInt64?
+    /// Of the keys that the node could unseal; the first one encrypts.
+    private(set) var publicKeys: [String] = []
+    /// Whether the store has refused to delete the segments below the floor.
+    private(set) var isDeletionDenied = false
 
     init(_ session: ArchiveSession, rules: ArchiveRetentionRules) {
         (self.session, self.rules) = (session, rules)
-        comparison = ArchiveComparison(session)
+        (comparison, suspects, repair) = (ArchiveComparison(session), ArchiveSuspects(session), ArchiveRepair(session))
+        (survey, scrub) = (ArchiveSurvey(session), ArchiveScrub(session))
     }
 
     var accessFailure: ArchiveFailure? { failures[.checkAccess] }
+    var surveyFailure: ArchiveFailure? { failures[.survey] }
 
-    /// The oldest failure of retention or counting.
-    var failure: ArchiveFailure? { [Job.raiseFloor, .deleteSegments, .count].compactMap { failures[$0] }.min { $0.since < $1.since } }
+    /// The oldest failure of retention, a check or a repair.
+    var failure: ArchiveFailure? {
+        Job.allCases.filter { $0 != .checkAccess && $0 != .findOldest }.compactMap { failures[$0] }.min { $0.since < $1.since }
+    }
 
     /// Runs the first job that is due.
     ///
     /// - Returns: false if there is none.
     mutating func step() -> Bool {
         guard let settings = session.settings else { return false }
+        suspects.follow(settings)
         for job in Job.allCases {
             guard let inputs = inputs(of: job, settings) else {
                 (runs[job], failures[job]) = (nil, nil)
@@ -64,18 +78,23 @@ struct ArchiveKeeper {
 
     /// The values that a job depends on; nil if it has nothing to do.
     private func inputs(of job: Job, _ settings: ArchiveSettings) -> [UInt64?]? {
+        let reads = session.key.term != nil && settings.isTimelineStored
         let leads = session.key.term != nil && settings.hasSegments
-        let writes = leads && settings.pause == nil && settings.isTimelineStored
+        let writes = reads && settings.pause == nil
         switch job {
         case .checkAccess: return [settings.isTimelineStored ? 1 : 0]
-        case .checkDamage: return session.opener.damage.first(in: settings).map { [$0.index] }
+        case .checkSuspects: return suspects.next(settings).map { [$0] }
+        case .renewTimeline: return writes ? [] : nil
         case .findOldest: return leads ? [settings.floor, oldestTime == nil ? settings.archivedBelow : nil] : nil
         case .raiseFloor:
             let isTooLarge = settings.byteCount > settings.retainBytes ?? .max
-            guard writes, isTooLarge || settings.retainAge != nil else { return nil }
+            guard writes, leads, isTooLarge || settings.retainAge != nil else { return nil }
             return [settings.retainAge, settings.retainBytes, isTooLarge ? settings.archivedBelow : nil]
-        case .deleteSegments: return writes ? [settings.floor] : nil
-        case .count: return writes ? [] : nil
+        case .deleteSegments: return writes && leads ? [settings.floor] : nil
+        case .repair: return leads && repair.next(settings) != nil ? [] : nil
+        case .survey: return reads || session.key.term != nil && settings.pause != nil ? [session.surveys.requested] : nil
+        case .readTail: return writes ? [] : nil
+        case .scrub: return writes && leads && scrub.isDue(settings) ? [settings.checkRate] : nil
         }
     }
 
@@ -99,39 +118,53 @@ struct ArchiveKeeper {
     private mutating func carryOut(_ job: Job, _ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws -> UInt64 {
         switch job {
         case .checkAccess:
+            publicKeys = catalog.archive.keys.recipients
             if settings.isTimelineStored { try catalog.checkTimeline() } else { _ = try catalog.archive.timelineIDs() }
             return Self.accessMilliseconds
-        case .checkDamage: return try checkDamage(settings, catalog)
+        case .checkSuspects:
+            return try suspects.step(settings, catalog).map { $0.code == .missing ? Self.missingMilliseconds : Self.accessMilliseconds }
+                ?? 0
+        case .renewTimeline: return try renewTimeline(settings, catalog)
         case .findOldest:
             oldestTime = try catalog.list(limit: 100).lazy.compactMap(\.name.seconds?.lowerBound).first
-            return 24 * Self.hour
+            return Self.day
         case .raiseFloor: return try raiseFloor(settings, catalog)
-        case .deleteSegments: return try deleteSegments(settings, catalog) ? 24 * Self.hour : 0
-        case .count:
-            try count(settings, catalog)
-            return 24 * Self.hour
+        case .deleteSegments: return try deleteSegments(settings, catalog) ? Self.day : 0
+        case .repair:
+            try repair.step(settings, catalog)
+            return 0
+        case .survey: return try survey.step(settings, catalog) ? Self.day : 0
+        case .readTail: return try readTail(catalog)
+        case .scrub: return try scrub.step(settings, catalog)
         }
     }
 
-    private func checkDamage(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws -> UInt64 {
-        let damage = session.opener.damage
-        guard let index = damage.first(in: settings)?.index else { return 0 }
-        do throws(ArchiveError) {
-            let segment = try catalog.segment(beginningWith: index)
-            try catalog.archive.check(segment.name, against: segment.trailer.contents) { [session] in session.isCancelled }
-        } catch {
-            guard error.isDamage else { throw error }
-            damage.note(error)
-            return error.code == .missing ? Self.missingMilliseconds : Self.accessMilliseconds
-        }
-        damage.forget(index)
-        return Self.missingMilliseconds
+    /// Keeps `timeline.json` younger than the segments, so that a rule of the bucket that expires old objects never reaches it.
+    private mutating func renewTimeline(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws -> UInt64 {
+        let writtenAt = try catalog.archive.describedAt(catalog.timeline.id)
+        guard session.host.time.distance(from: writtenAt ?? 0) >= (Self.day - Self.hour) / Self.second else { return Self.hour }
+        _ = try comparison.run(settings)
+        try session.host.describeTimeline(of: catalog)
+        return Self.hour
+    }
+
+    /// Reads the pieces of the last segment. If they are damaged, the segment is ended, so that it is uploaded as a whole.
+    private func readTail(_ catalog: ArchiveCatalog) throws -> UInt64 {
+        let index = session.host.snapshot.state.segment.firstIndex
+        guard let damage = try catalog.damage(ofPiecesAt: index, read: { _ = try ArchiveWriter.state(of: $0, at: $1) }),
+            session.host.snapshot.state.segment.firstIndex == index
+        else { return Self.day }
+        guard try session.host.propose({ $0.rollSegment(at: index, completion: $1) }) == .committed else { throw damage }
+        session.logger.warning("a piece in the archive is damaged, so its segment is uploaded as a whole: \(damage)")
+        return Self.day
     }
 
     // MARK: - Retention
 
     private mutating func raiseFloor(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws -> UInt64 {
         let goals = [settings.retainAge.map(ArchivePurgeGoal.age), settings.retainBytes.map(ArchivePurgeGoal.bytes)].compactMap { $0 }
+        // The store's clock is read from this file.
+        if try !catalog.checkTimeline() { _ = try comparison.run(settings) }
         let purge = try ArchivePurge(goals, of: catalog, settings, at: rules.clock()) { [rules] parts, wanted in
             // What readers need is unknown only for a moment, such as after an election.
             do { return wanted == 0 ? 0 : try rules.allowed(parts, wanted) } catch { throw ArchiveRefusal.changed }
@@ -155,7 +188,7 @@ struct ArchiveKeeper {
 
     /// Deletes some segments below the floor, oldest first, and then forgets the timelines that have none left.
     ///
-    /// - Returns: whether all are deleted.
+    /// - Returns: whether all are deleted, or none may be.
     private mutating func deleteSegments(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws -> Bool {
         // What an ancestor has after the next timeline's beginning is an abandoned branch, and stays.
         for (timeline, end) in zip(catalog.lineage, catalog.lineage.dropFirst().map(\.firstIndex) + [.max])
@@ -165,9 +198,14 @@ struct ArchiveKeeper {
             guard !objects.isEmpty else { continue }
             // The floor was committed before this comparison. So a cluster that resumes later needs only segments that were purged already.
             _ = try comparison.run(settings)
-            for object in objects { try catalog.archive.delete(object.name) }
+            for object in objects where try !catalog.archive.deleteIfAllowed(object.name) {
+                if !isDeletionDenied { session.logger.notice("the store does not allow to delete purged segments, so they stay there") }
+                isDeletionDenied = true
+                return true
+            }
             return false
         }
+        isDeletionDenied = false
         let ended = settings.timelines.dropFirst().count { $0.firstIndex <= settings.floor }
         guard ended > 0 else { return true }
         try session.change(settings) { archive in
@@ -175,33 +213,5 @@ struct ArchiveKeeper {
             archive.timelines.removeFirst(ended)
         }
         return true
-    }
-
-    // MARK: - Counting
-
-    /// Compares the listing with the recorded numbers. Only if a segment seems to be missing, the trailers are read to find which one.
-    private func count(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws {
-        // In a store that is not mounted, everything would seem to be missing.
-        try catalog.checkTimeline()
-        let (segmentCount, byteCount) = try catalog.tally()
-        guard session.settings?.floor == settings.floor else { throw ArchiveRefusal.changed }
-        guard (segmentCount, byteCount) != (settings.segmentCount, settings.byteCount) else { return }
-        if segmentCount != settings.segmentCount {
-            do throws(ArchiveError) {
-                var next = try catalog.firstSegment()
-                while let end = next?.end { next = try catalog.segment(after: end) }
-            } catch {
-                guard error.isDamage else { throw error }
-                guard session.settings?.floor == settings.floor else { throw ArchiveRefusal.changed }
-                session.logger.error("the archive is incomplete: \(error)")
-                return session.opener.damage.note(error)
-            }
-        }
-        // A late upload of a former leader changes an object's size, and a purge does not count the segments that it finds missing.
-        try session.change(settings) { archive in
-            // If the archive has moved on, the next count corrects the numbers.
-            guard (archive.floor, archive.archivedBelow) == (settings.floor, settings.archivedBelow) else { return }
-            (archive.segmentCount, archive.byteCount) = (segmentCount, byteCount)
-        }
     }
 }

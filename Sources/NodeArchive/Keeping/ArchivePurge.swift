@@ -51,18 +51,21 @@ package struct ArchivePurge: Hashable, Sendable {
         _ goals: [ArchivePurgeGoal], of catalog: ArchiveCatalog, _ settings: ArchiveSettings, at now: UInt64,
         allowed: ([LogPart], Int) throws -> Int
     ) throws {
+        let isByAge = goals.contains { if case .age = $0 { true } else { false } }
+        // One clock that is years ahead would delete everything.
+        let now = isByAge ? min(now, try Self.storeTime(catalog, settings)) : now
         var oldest = OldestParts(settings)
+        if goals.contains(where: { if case .bytes(let limit) = $0 { limit < settings.byteCount } else { false } }) {
+            // Otherwise, a limit on the size would delete as many bytes too much as are missing.
+            missingBytes = settings.byteCount - min(try catalog.tally().byteCount, settings.byteCount)
+            oldest.shrinkRest(by: missingBytes)
+        }
         try catalog.forEach { object throws(ArchiveError) in
             guard try oldest.add(object, in: catalog.archive) else { return true }
             // Counting for each new part would take quadratic time. A time in the future proves nothing about the parts before it.
             let count = oldest.parts.count
             let isEnough = count.nonzeroBitCount == 1 && oldest.parts[count - 1].beganAt <= now && oldest.wanted(goals, at: now) < count - 1
             return !isEnough && count < Self.maxParts
-        }
-        if oldest.mayLackSegments {
-            // Otherwise, a limit on the size would delete as many bytes too much as are missing.
-            missingBytes = settings.byteCount - min(try catalog.tally().byteCount, settings.byteCount)
-            oldest.shrinkRest(by: missingBytes)
         }
         let wanted = oldest.wanted(goals, at: now)
         let kept = min(try allowed(oldest.parts, wanted), wanted)
@@ -72,6 +75,14 @@ package struct ArchivePurge: Hashable, Sendable {
         isPartial = kept == Self.maxParts - 1
     }
 
+    /// Seconds since 1970 by the store's clock. Only an object that was just written shows it; a paused cluster gets an earlier time.
+    private static func storeTime(_ catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws(ArchiveError) -> UInt64 {
+        let (archive, id) = (catalog.archive, catalog.timeline.id)
+        guard settings.pause == nil, settings.isTimelineStored else { return try archive.lastWrittenAt(id) ?? 0 }
+        try archive.write(try archive.timeline(id))
+        return try archive.describedAt(id) ?? 0
+    }
+
     /// Raises the floor. The objects are deleted after this is committed.
     func apply(to archive: inout ArchiveSettings, from former: UInt64) throws(ArchiveRefusal) {
         guard archive.floor == former else { throw .changed }
@@ -79,6 +90,7 @@ package struct ArchivePurge: Hashable, Sendable {
         archive.segmentCount -= min(count, archive.segmentCount)
         archive.byteCount -= min(byteCount, archive.byteCount)
         archive.byteCount -= min(missingBytes, archive.byteCount)
+        archive.findings.clamp(to: floor..<archive.archivedBelow)
     }
 }
 
@@ -92,8 +104,6 @@ private struct OldestParts {
     private(set) var parts: [LogPart]
     /// The number of listed segments in each part.
     private(set) var segmentCounts: [UInt64] = [0]
-    /// Whether a segment was not known to follow the one that is listed before it.
-    private(set) var mayLackSegments = false
     /// When each part's last object was stored, by its first index. Segments of release 0.1.0 have no time of their own.
     private var storedAt: [UInt64: UInt64] = [:]
     /// The objects of the last segment, and the size of all that the last part has so far.
@@ -135,7 +145,6 @@ private struct OldestParts {
                 return end
             }
         } catch { if !error.isDamage { throw error } }
-        mayLackSegments = true
         do { return try archive.open(name).segment.startState } catch {
             guard error.isDamage else { throw error }
             return nil

@@ -20,6 +20,8 @@ package struct ArchiveOrder: Sendable {
     /// `.some(nil)` for no limit.
     package var retainBytes: UInt64??
     package var whenFull: ArchiveSettings.WhenFull?
+    /// In bytes a second.
+    package var checkRate: UInt64?
     /// Whether to forget the archived segments, and begin a new timeline with the nodes' log.
     package var isNew: Bool = false
     /// Whether the URL may name an endpoint on another machine without TLS.
@@ -68,5 +70,6 @@ package struct ArchiveOrder: Sendable {
         if let retainAge { settings.retainAge = retainAge }
         if let retainBytes { settings.retainBytes = retainBytes }
         if let whenFull { settings.whenFull = whenFull }
+        if let checkRate { settings.checkRate = checkRate }
     }
 }

@@ -1,6 +1,7 @@
 import Archive
 import LogFormat
 import LogStore
+import Logging
 import NodeConsensus
 
 /// Checks that no other cluster writes this cluster's archive. The cluster id cannot show that: a copy of a node has it, too.
@@ -28,7 +29,7 @@ struct ArchiveComparison {
     mutating func run(_ settings: ArchiveSettings) throws -> Objects {
         let catalog = try session.catalog(settings)
         let (archive, timeline) = (catalog.archive, catalog.timeline.id)
-        try catalog.checkTimeline()
+        let isDescribed = try catalog.checkTimeline()
         if let later = try catalog.successors(skipping: &unrelated).first {
             try pause(settings, because: archive.location(of: later.fileKey))
         }
@@ -54,6 +55,12 @@ struct ArchiveComparison {
             guard session.host.firstLocalIndex <= settings.archivedBelow else { throw ArchiveRefusal.changed }
             try pause(settings, because: archive.location(of: foreign))
         }
+        if !isDescribed {
+            try session.host.describeTimeline(of: catalog)
+            session.logger.warning(
+                "\(archive.location(of: timeline.fileKey)) was lost, and is written again",
+                metadata: ["hint": "A lifecycle rule of the bucket may delete objects. Use the archive's own retention instead."])
+        }
         knownPieces = Set(pieces)
         return Objects(pieces: pieces, segments: segments)
     }
@@ -78,13 +85,23 @@ struct ArchiveComparison {
 }
 
 extension ArchiveCatalog {
-    /// Reads `timeline.json` of the newest timeline. Without it, the bucket was emptied or the folder is not mounted.
-    func checkTimeline() throws(ArchiveError) {
+    /// Checks that the store is the cluster's archive: it has `timeline.json` of the newest timeline, a recorded segment, or a piece.
+    ///
+    /// - Returns: whether it has a sound `timeline.json`.
+    /// - Throws: ``ArchiveError``: `missing` if the bucket was emptied or the folder is not mounted.
+    @discardableResult
+    func checkTimeline() throws(ArchiveError) -> Bool {
         do { _ = try archive.timeline(timeline.id) } catch {
+            guard error.code == .missing || error.code == .damaged else { throw error }
+            // Pieces alone could be late uploads into a bucket that has lost all segments.
+            if indexes.isEmpty ? try !archive.list(PieceName.self, in: timeline.id, limit: 1).isEmpty : try !list(limit: 1).isEmpty {
+                return false
+            }
             guard error.code == .missing else { throw error }
             throw ArchiveError(
                 .missing, error.object, "it is missing, so this is not the cluster's archive: the store was emptied, or is not mounted")
         }
+        return true
     }
 
     /// The later timelines that have one of these timelines as an ancestor.

@@ -67,7 +67,7 @@ struct ArchiveDecision {
 
     /// A reader of the tail lists and requests every piece, and one page of a listing has so many names.
     static let maxPieces = 1000
-    /// While pieces are written, a comparison counts for so long.
+    /// A comparison counts for so long. An idle leader repeats it, too, because pieces may have been lost since.
     static let comparisonMilliseconds: UInt64 = 60_000
 
     /// Milliseconds of uptime.
@@ -86,8 +86,9 @@ struct ArchiveDecision {
         if firstLocalIndex > archive.archivedBelow { return first(of: .beginAfterGap) }
         if !archive.isTimelineStored { return first(of: .storeTimeline) }
         guard let comparedAt = progress.comparedAt else { return first(of: .compare) }
+        let isOld = now >= comparedAt + Self.comparisonMilliseconds
         // The tail comes first, because it limits what a loss of all nodes costs.
-        return first(of: rollStep, tailStep(comparedAt), cleaningStep, segmentStep)
+        return first(of: rollStep, tailStep(comparesFirst: isOld), cleaningStep, segmentStep, isOld ? .compare : nil)
     }
 
     private func first(of steps: Step?...) -> Step {
@@ -96,11 +97,11 @@ struct ArchiveDecision {
 
     private var rollStep: Step? { waitingSegments == 0 && progress.pieceCount >= Self.maxPieces ? .roll : nil }
 
-    private func tailStep(_ comparedAt: UInt64) -> Step? {
+    private func tailStep(comparesFirst: Bool) -> Step? {
         // With a backlog, pieces would only delay the segments with the same bytes. But pieces that have begun a segment also end it.
         let hasBacklog = waitingSegments > (progress.tailIndex < archive.archivedBelow ? 0 : 1)
         guard !hasBacklog, progress.tailIndex < visibleIndex, now >= progress.pieceDueAt else { return nil }
-        return now >= comparedAt + Self.comparisonMilliseconds ? .compare : .uploadPiece
+        return comparesFirst ? .compare : .uploadPiece
     }
 
     private var cleaningStep: Step? {

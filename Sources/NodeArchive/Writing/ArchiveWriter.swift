@@ -26,6 +26,8 @@ struct ArchiveWriter {
     private var stored: [UInt64: SegmentName] = [:]
     /// The pieces that are being deleted.
     private var obsolete: (below: UInt64, pieces: [PieceName])?
+    /// The credentials may not delete the pieces before this segment, so they are not listed again.
+    private var keptBelow: UInt64 = 0
 
     init(_ session: ArchiveSession) {
         self.session = session
@@ -168,7 +170,7 @@ struct ArchiveWriter {
     }
 
     /// The log's state after the entry that ends at `offset`; the segment's start state for 0.
-    private static func state(of segment: Segment, at offset: UInt64) throws -> LogState {
+    static func state(of segment: Segment, at offset: UInt64) throws -> LogState {
         var verifier = SegmentVerifier()
         var buffer = [UInt8](repeating: 0, count: Int(min(UInt64(verifiedAtOnce), offset)))
         while verifier.byteCount < offset {
@@ -206,9 +208,14 @@ struct ArchiveWriter {
 
     private mutating func deletePieces(below: UInt64, _ settings: ArchiveSettings) throws {
         let catalog = try session.catalog(settings)
-        if obsolete == nil { obsolete = (below, try catalog.archive.list(PieceName.self, in: catalog.timeline.id, 0..<below).map(\.name)) }
+        if obsolete == nil {
+            obsolete = (below, try catalog.archive.list(PieceName.self, in: catalog.timeline.id, min(keptBelow, below)..<below).map(\.name))
+        }
         for piece in obsolete?.pieces.prefix(Self.deletedAtOnce) ?? [] {
-            try catalog.archive.delete(piece)
+            guard try catalog.archive.deleteIfAllowed(piece) else {
+                (keptBelow, obsolete) = (below, (below, []))
+                break
+            }
             obsolete?.pieces.removeFirst()
         }
         guard let done = obsolete, done.pieces.isEmpty else { return }
@@ -217,10 +224,14 @@ struct ArchiveWriter {
 
     // MARK: - Closed segments
 
-    private func objectWriter(_ settings: ArchiveSettings) throws -> ObjectWriter {
+    private mutating func objectWriter(_ settings: ArchiveSettings) throws -> ObjectWriter {
         let catalog = try session.catalog(settings)
         // An object in a folder that is not mounted would count as archived, and be hidden when the mount returns.
-        try catalog.checkTimeline()
+        guard try catalog.checkTimeline() else {
+            // The comparison puts the file back.
+            progress.comparedAt = nil
+            throw ArchiveRefusal.changed
+        }
         return ObjectWriter(catalog.archive, timeline: catalog.timeline.id) { [session] in session.isCancelled }
     }
 

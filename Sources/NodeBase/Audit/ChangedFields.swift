@@ -77,6 +77,7 @@ extension ClusterSettings {
             fields["archive_timeline"] = .text(archive.timeline.id)
             fields["archive_interval_ms"] = .text("\(archive.intervalMilliseconds)")
             fields["archive_when_full"] = .text("\(archive.whenFull)")
+            if archive.checkRate != ArchiveSettings.defaultCheckRate { fields["archive_check_rate"] = .text("\(archive.checkRate)") }
             if let age = archive.retainAge { fields["archive_retain_age"] = .text("\(age)") }
             if let bytes = archive.retainBytes { fields["archive_retain_bytes"] = .text("\(bytes)") }
             if !archive.sealedCredentials.isEmpty { fields["archive_credentials"] = .secret(archive.sealedCredentials) }

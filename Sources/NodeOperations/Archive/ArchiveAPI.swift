@@ -24,6 +24,7 @@ struct ArchiveAPI: ArchiveBackend {
     let logger: Logger
     private let archiveChanges = SlowRequests<ArchiveRequest, Void>()
     private let archivePurges = SlowRequests<ArchivePurgeRequest, PurgeAnswer>()
+    let archiveChecks = SlowRequests<Bool, Void>()
 
     private var committed: CommittedLog { consensus.committed }
 
@@ -76,7 +77,7 @@ struct ArchiveAPI: ArchiveBackend {
     private static let retryMicroseconds: UInt32 = 100_000
 
     /// Blocks until the operation has ended.
-    private func operate<Value>(_ operation: (ArchiveOperations) throws -> Value) throws(AdminError) -> Value {
+    func operate<Value>(_ operation: (ArchiveOperations) throws -> Value) throws(AdminError) -> Value {
         var attempts = 0
         while true {
             attempts += 1
@@ -114,6 +115,7 @@ extension ArchiveOrder {
             guard word == .wait || word == .purge else { throw .badRequest("\"when_full\" must be \"wait\" or \"purge\"") }
             whenFull = word == .purge ? .purge : .wait
         }
+        checkRate = change.checkRate?.count
         isNew = change.new ?? false
         allowsPlainHTTP = change.insecure ?? false
     }

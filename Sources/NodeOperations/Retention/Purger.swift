@@ -45,6 +45,7 @@ package struct Purger: Sendable {
     package func keepRetention() async {
         endStuckReaders()
         guard consensus.currentRole.isLeader, !Task.isCancelled else { return }
+        observer.archiver.value?.setReportedSuspects(observer.clusterView().archiveSuspects)
         await rememberConsumers()
         let settings = consensus.committed.snapshot.state.settings
         guard settings.retainBytes != nil || settings.retainAge != nil else { return }
@@ -170,12 +171,21 @@ package struct Purger: Sendable {
     private func purgePlan(acceptsGap: Bool = false, _ wanted: @escaping @Sendable ([LogPart]) -> Int) async throws(AdminError) -> PurgePlan
     {
         let state = consensus.committed.snapshot.state
-        let holders =
-            try observer.clusterView().logHolders(connected: Set(peers.reachable), state.settings.consumers)
-            + (state.settings.archive.map { [LogHolder($0, acceptsGap: acceptsGap)] } ?? [])
+        let view = observer.clusterView()
+        let holders = try view.logHolders(connected: Set(peers.reachable), state.settings.consumers)
+        // A store that is down must not fill a disk with segments that were read back from it.
+        let trustsRecord = view.lackingBytes > 0
         // The log must not begin with a segment whose first entry is not committed yet.
         let parts = log.catalog.segments().filter { $0.firstIndex <= state.index }.map(LogPart.init)
-        let plan = try? await NIOThreadPool.singleton.runIfActive { PurgePlan(of: parts, purging: wanted(parts), holders: holders) }
+        let plan = try? await NIOThreadPool.singleton.runIfActive { [archiver = observer.archiver.value] in
+            let count = wanted(parts)
+            let plan = PurgePlan(of: parts, purging: count, holders: holders)
+            guard let archive = state.settings.archive else { return plan }
+            // The nodes may have the last copy of a segment, so the store is asked before it is purged.
+            let needed =
+                archiver?.neededIndex(checkingBelow: acceptsGap ? nil : plan.floor, trustsRecord: trustsRecord) ?? archive.archivedBelow
+            return PurgePlan(of: parts, purging: count, holders: holders + [LogHolder(archiveNeeding: needed, acceptsGap: acceptsGap)])
+        }
         guard var plan else { throw .internalError }
         if let floor = plan.floor { plan.spareConsumers(from: state.settings.firstReadable(withLogFrom: floor)) }
         return plan

@@ -110,7 +110,13 @@ package struct MetricsAPI: MetricsBackend {
             metrics.gauge(
                 "kingbus_archive_lag_seconds", "How long the oldest transaction that is not archived has waited.", writer.lagSeconds)
             metrics.gauge("kingbus_archive_pending_bytes", "Size of the part of the log that is not archived.", writer.pendingBytes)
+            if let age = writer.checkAgeSeconds {
+                metrics.gauge("kingbus_archive_check_age_seconds", "How long ago the leader has checked all archived segments.", age)
+            }
         }
+        metrics.gauge(
+            "kingbus_archive_holes", "Places at which the archive cannot be read, and that nobody has accepted.",
+            archive.holes.count { !$0.isAccepted })
         metrics.gauge("kingbus_archive_bytes", "Size of the archived segments in the store.", archive.byteCount)
         metrics.gauge("kingbus_archive_dumps", "Dumps that this node serves from the archive now.", mysql.archiveDumpCount)
         for kind in StoreRequests.Kind.allCases {

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import LogFormat
 import NodeBase
 
@@ -51,6 +52,15 @@ struct ArchiveOverview {
         answer.oldestTime = writer?.oldestTime.map(UnixTime.text)
         (answer.lagSeconds, answer.pendingBytes) = (writer?.lagSeconds, writer?.pendingBytes)
         answer.archivedGTIDSet = writer?.archivedGTIDSet
+        answer.lostGTIDSet = writer?.lostGTIDSet
+        answer.publicKeys = reports.sorted { $0.key < $1.key }.compactMap(\.value.publicKeys).first {
+            $0.count == settings.sealedKeys.count
+        }
+        (answer.checkAgeSeconds, answer.checkRate) = (writer?.checkAgeSeconds, settings.checkRate)
+        answer.readTime = settings.findings.readAt.map(UnixTime.text)
+        answer.deletionDenied = writer?.isDeletionDenied
+        answer.holes = settings.holes.map(ArchiveHoleAnswer.init)
+        answer.alerts = alerts
         answer.nodes = view.membership.members.map { member in
             let report = reports[member.name]
             let unknown = view.isReachable(member) ? "it has not tried yet" : "it is not reachable"
@@ -72,7 +82,7 @@ struct ArchiveOverview {
     // MARK: - Alerts
 
     var alerts: [AlertAnswer] {
-        [pauseAlert, behindAlert].compactMap(\.self) + accessAlerts + damageAlerts + [gapAlert].compactMap(\.self)
+        [pauseAlert, behindAlert].compactMap(\.self) + accessAlerts + holeAlerts + damageAlerts + [gapAlert].compactMap(\.self)
     }
 
     private var pauseAlert: AlertAnswer? {
@@ -118,12 +128,23 @@ struct ArchiveOverview {
         }
     }
 
+    private var holeAlerts: [AlertAnswer] {
+        settings.holes.filter { !$0.isAccepted }.map { hole in
+            let lacking = hole.gtids.map { $0.isEmpty ? "a segment without transactions" : "\($0)" } ?? "some transactions"
+            return AlertAnswer(
+                code: .archiveDamaged, message: "the archive lacks \(lacking): \(hole.reason)",
+                hint:
+                    "The leader uploads again what the nodes have. Restore other objects from a copy or from their storage class, or give "
+                    + "a missing key to kingbus-ctl archive set. kingbus-ctl archive accept \(hole.indexes.lowerBound) gives them up.")
+        }
+    }
+
     private var damageAlerts: [AlertAnswer] {
         Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
             AlertAnswer(
                 code: .archiveDamaged, message: "\(names) cannot read a part of the archive: \(damage)",
                 hint: "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --key-file. Readers cannot pass "
-                    + "it. kingbus-ctl archive purge gives up the archive up to there.")
+                    + "it. The leader uploads it again if the nodes have it.")
         }
     }
 
@@ -149,6 +170,17 @@ struct ArchiveOverview {
         let unit = units.first { seconds >= 2 * $0.seconds } ?? ("s", 1)
         return "\(UInt64(min(max(0, seconds / unit.seconds), 1e9))) \(unit.name)"
     }
+}
+
+extension ArchiveHoleAnswer {
+    fileprivate init(_ hole: ArchiveFindings.Hole) {
+        self.init(firstIndex: hole.indexes.lowerBound, gtidSet: hole.gtids.map { "\($0)" }, reason: hole.reason, accepted: hole.isAccepted)
+    }
+}
+
+extension ClusterView {
+    /// The archived segments that other members cannot read, by their first indexes.
+    package var archiveSuspects: [UInt64] { freshReports.filter { $0.name != own.name }.compactMap(\.archive?.damagedIndex) }
 }
 
 extension ArchiveSettings.Pause {

@@ -13,7 +13,7 @@ package struct LogHolder: Hashable, Sendable {
         case consumer
         /// A member of the cluster that does not have the rest of the log yet.
         case member
-        /// The archive, which does not have the rest of the log yet.
+        /// The archive, which does not have the rest of the log yet, or has lost a segment of it.
         case archive
     }
 
@@ -33,7 +33,7 @@ extension LogHolder {
     /// The archive has no limit: only a person decides that it gets a gap.
     ///
     /// - Parameter acceptsGap: whether a person has decided that.
-    package init(_ archive: ArchiveSettings, acceptsGap: Bool) {
-        self.init(kind: .archive, name: "archive", neededIndex: archive.archivedBelow, maxBytes: acceptsGap ? 0 : .max)
+    package init(archiveNeeding index: UInt64, acceptsGap: Bool) {
+        self.init(kind: .archive, name: "archive", neededIndex: index, maxBytes: acceptsGap ? 0 : .max)
     }
 }

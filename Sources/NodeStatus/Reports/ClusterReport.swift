@@ -81,8 +81,9 @@ package struct ClusterReport: Codable, Hashable, Sendable {
             if bytes.count <= Self.maxBytes { return Array(bytes) }
             if report.refused != nil {
                 report.refused = nil
-            } else if report.archive?.writer?.archivedGTIDSet != nil {
+            } else if report.archive?.writer?.archivedGTIDSet != nil || report.archive?.writer?.lostGTIDSet != nil {
                 report.archive?.writer?.archivedGTIDSet = nil
+                report.archive?.writer?.lostGTIDSet = nil
             } else if !report.replicas.isEmpty {
                 report.replicas.removeLast((report.replicas.count + 1) / 2)
             } else if !report.upstream.missingGTIDSet.isEmpty || !report.upstream.errantGTIDSet.isEmpty || !report.alerts.isEmpty {

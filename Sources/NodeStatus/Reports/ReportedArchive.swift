@@ -21,6 +21,12 @@ struct ReportedArchive: Codable, Hashable, Sendable {
         var bytesPerSecond: Double?
         /// The object because of which it has paused the archive.
         var conflict: String?
+        /// The transactions that the log never had, and those of accepted holes. Nil if ``archivedGTIDSet`` is.
+        var lostGTIDSet: String?
+        /// The seconds since it has checked all recorded segments; nil if it has not yet.
+        var checkAgeSeconds: UInt64?
+        /// Whether the store has refused to delete purged segments.
+        var isDeletionDenied: Bool?
     }
 
     /// The timeline that the node's settings name. After a change, the report is about another archive.
@@ -31,6 +37,10 @@ struct ReportedArchive: Codable, Hashable, Sendable {
     var failure: String?
     /// Which object the node could not use, and why.
     var damage: String?
+    /// That object's segment, for the leader to read it, too.
+    var damagedIndex: UInt64?
+    /// Of the keys that the node has, as `age1…`.
+    var publicKeys: [String]?
     /// Only from the leader.
     var writer: Writer?
 }
@@ -41,15 +51,17 @@ extension ReportedArchive {
     ///   - now: seconds since 1970.
     init(_ report: ArchiveReport, _ settings: ArchiveSettings, _ parts: [LogPart], at now: UInt64) {
         self.init(
-            timeline: settings.timeline.id, reachesStore: report.reachesStore, failure: report.accessFailure?.message, damage: report.damage
-        )
+            timeline: settings.timeline.id, reachesStore: report.reachesStore, failure: report.accessFailure?.message,
+            damage: report.damage,
+            damagedIndex: report.damagedIndex, publicKeys: report.publicKeys)
         guard let writing = report.writing else { return }
         let pending = parts.drop { $0.beganAt == 0 }
         let seconds = pending.first.map { now - min(now, $0.beganAt) } ?? 0
         writer = Writer(
-            hasCompared: writing.isCompared, failure: writing.failure?.message, archivedGTIDSet: "\(writing.archivedGTIDs)",
+            hasCompared: writing.isCompared, failure: writing.failure?.message, archivedGTIDSet: writing.archivedGTIDs.map { "\($0)" },
             lagSeconds: writing.lagSeconds, pendingBytes: writing.pendingBytes, oldestTime: writing.oldestTime,
             bytesPerSecond: seconds == 0 ? nil : pending.reduce(0) { $0 + Double($1.byteCount) } / Double(seconds),
-            conflict: writing.conflict)
+            conflict: writing.conflict, lostGTIDSet: "\(writing.lostGTIDs)", checkAgeSeconds: writing.checkAgeSeconds,
+            isDeletionDenied: writing.isDeletionDenied)
     }
 }

@@ -12,7 +12,7 @@ extension ArchiveCommand {
             discussion: """
                 A timeline is one history of the log. A new one begins after each restore, and continues an earlier one. The times are those \
                 of the first and the last commit in the closed segments, in UTC; pieces have the transactions after them. This reads only \
-                names, so it needs no key. binlog-inspect --verify URL checks the objects.
+                names, so it needs no key. kingbus-ctl archive verify URL checks the objects.
 
                 EXAMPLES
                   kingbus-ctl archive list s3://logs/shop
@@ -67,7 +67,10 @@ extension ArchiveCommand {
             var table = Table(["FIRST ENTRY", "EARLIEST", "LATEST", "SIZE", "OBJECT"])
             for segment in timelines.flatMap({ $0.segments ?? [] }) {
                 let times = [segment.earliest, segment.latest].map { $0 ?? Wording.absent }
-                table.add(["\(segment.firstIndex)"] + times + [Wording.bytes(segment.bytes), segment.object])
+                table.add(
+                    ["\(segment.firstIndex)"] + times + [
+                        Wording.bytes(segment.bytes), segment.object + (segment.coldClass.map { " (in \($0))" } ?? ""),
+                    ])
             }
             return table
         }
@@ -83,10 +86,13 @@ private struct ListedTimeline: Encodable {
         var bytes: UInt64
         /// Its name after the archive's prefix.
         var object: String
+        /// A storage class from which it must be restored before it can be read.
+        var coldClass: String?
 
         enum CodingKeys: String, CodingKey {
             case earliest, latest, bytes, object
             case firstIndex = "first_index"
+            case coldClass = "cold_class"
         }
     }
 
@@ -125,7 +131,8 @@ private struct ListedTimeline: Encodable {
         segments = closed.map { object in
             Segment(
                 firstIndex: object.name.firstIndex, earliest: object.name.seconds.map { Wording.time($0.lowerBound) },
-                latest: object.name.seconds.map { Wording.time($0.upperBound) }, bytes: object.byteCount, object: object.name.key)
+                latest: object.name.seconds.map { Wording.time($0.upperBound) }, bytes: object.byteCount, object: object.name.key,
+                coldClass: object.coldClass)
         }
     }
 }

@@ -58,6 +58,12 @@ extension ArchiveCommand {
             transform: { try Limit(typed: $0, amount: AgeAmount.init(typed:)) })
         var retainAge: Limit<AgeAmount>?
 
+        @Option(
+            help: ArgumentHelp(
+                "Read this much of the archive each second to check all its bytes; 0 for never. (default: 2MiB)", valueName: "bytes"),
+            transform: ByteAmount.init(typed:))
+        var checkRate: ByteAmount?
+
         enum WhenFull: String, CaseIterable, ExpressibleByArgument { case wait, purge }
 
         @Option(
@@ -85,6 +91,7 @@ extension ArchiveCommand {
             change.interval = interval
             change.retainBytes = retainBytes
             change.retainAge = retainAge
+            change.checkRate = checkRate
             change.whenFull = whenFull.map { ArchiveAnswer.WhenFull(rawValue: $0.rawValue) }
             change.new = new ? true : nil
             change.insecure = insecure ? true : nil

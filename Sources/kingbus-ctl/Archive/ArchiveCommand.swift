@@ -7,7 +7,7 @@ struct ArchiveCommand: AsyncParsableCommand {
         commandName: "archive",
         abstract: "Shows or changes the archive: a copy of the log in S3 or in a folder.",
         subcommands: [
-            Status.self, Set.self, Off.self, Resume.self, Purge.self, List.self, Fetch.self,
+            Status.self, Set.self, Off.self, Resume.self, Purge.self, Verify.self, Accept.self, List.self, Fetch.self,
         ]
     )
 
@@ -16,7 +16,7 @@ struct ArchiveCommand: AsyncParsableCommand {
             abstract: "Shows what the archive has, how far it is behind, and which nodes reach the store.",
             discussion: """
                 EXIT CODES
-                  0 the archive is written or is off, 2 it needs attention
+                  0 the archive is written or is off, 2 it needs attention, or has an alert
                 """
         )
 
@@ -93,18 +93,22 @@ extension CtlCommand {
 }
 
 extension AdminClient {
-    /// Sends a request again and again while the leader waits for the store or watches it. Both end by themselves.
     func changeArchive(_ request: ArchiveRequest) async throws(ClusterError) -> Answer {
+        try await whileArchiveWorks { () throws(ClusterError) in
+            switch request {
+            case .set(let change): try await put("/v1/archive", change)
+            case .off: try await delete("/v1/archive")
+            case .resume(let resumption): try await post("/v1/archive/resume", resumption)
+            case .purge(let purge): try await post("/v1/archive/purge", purge)
+            }
+        }
+    }
+
+    /// Sends a request again and again while the leader waits for the store or watches it. Both end by themselves.
+    func whileArchiveWorks(_ send: () async throws(ClusterError) -> Answer) async throws(ClusterError) -> Answer {
         let start = ContinuousClock.now
         while true {
-            do throws(ClusterError) {
-                switch request {
-                case .set(let change): return try await put("/v1/archive", change)
-                case .off: return try await delete("/v1/archive")
-                case .resume(let resumption): return try await post("/v1/archive/resume", resumption)
-                case .purge(let purge): return try await post("/v1/archive/purge", purge)
-                }
-            } catch {
+            do throws(ClusterError) { return try await send() } catch {
                 guard error.reason == ArchiveRequest.workingCode, !Task.isCancelled else { throw error }
                 // Each request of resume lists the store, and three intervals may be hours. The leader keeps a result for five seconds.
                 try? await Task.sleep(for: min(max((ContinuousClock.now - start) / 20, .milliseconds(250)), .seconds(4)))

@@ -22,7 +22,9 @@ enum CtlOutcome: Int32 {
 }
 
 extension CtlCommand {
-    func run() async throws {
+    func run() async throws { try await runWithCluster() }
+
+    func runWithCluster() async throws {
         let outcome: CtlOutcome
         do throws(ClusterError) {
             let access = try ClusterAccess(connection)

@@ -11,7 +11,7 @@ struct WaitCondition {
         /// The set is executed, there are replicas, and each of them has received all of it. Semi-synchronous replicas have acknowledged
         /// it, and others were sent it.
         case replicas
-        /// The archive has the set without a hole.
+        /// The archive has the set, as far as it is not from before the archive.
         case archive
     }
 
@@ -32,7 +32,11 @@ struct WaitCondition {
         let executed = try GTIDSet(parsing: status.executedGTIDSet)
         let missing = wanted.subtracting(executed)
         guard missing.isEmpty else { return "\(status.node) lacks \(missing)" }
-        if goal == .archive { return try obstacle(in: status.archive, at: status.node) }
+        if goal == .archive {
+            // After a reset of the primary, its new transactions have the GTIDs of archived ones.
+            guard status.upstream.state != .blocked else { return "the upstream is blocked: \(status.upstream.reason ?? "see the status")" }
+            return try obstacle(in: status.archive, at: status.node)
+        }
         guard goal == .replicas else { return nil }
         // A bounded reader may never get the transactions.
         let replicas = status.replicas.filter { $0.bounded != true }
@@ -47,11 +51,28 @@ struct WaitCondition {
         guard let archive else { return "\(node) knows no archive" }
         let reason = archive.reason.map { " (\($0))" } ?? ""
         guard let text = archive.archivedGTIDSet else { return "\(node) does not know what the archive has\(reason)" }
+        // What was uploaded earlier proves nothing while the leader cannot see it.
+        let isSeen = archive.state == .writing || archive.state == .paused && archive.nodes.contains { $0.reachesStore == true }
+        guard isSeen else { return "the archive's state is \(archive.state)\(reason)" }
         // The archived set includes these. A backup with exactly them can be rolled forward, but no older one.
         let purged = try GTIDSet(parsing: archive.purgedGTIDSet ?? "")
         if !wanted.isEmpty, wanted != purged, wanted.isSubset(of: purged) { return "the archive begins only after \(purged)" }
-        let missing = wanted.subtracting(try GTIDSet(parsing: text))
+        let (archived, lost) = (try GTIDSet(parsing: text), try GTIDSet(parsing: archive.lostGTIDSet ?? ""))
+        let missing = wanted.subtracting(archived.subtracting(lost)).subtracting(passed(of: lost, in: archived.union(lost)))
         return missing.isEmpty ? nil : "the archive lacks \(missing)\(reason)"
+    }
+
+    /// The gaps that the wanted set has left behind: it has all their transactions, and all earlier ones. A backup with it does not need them.
+    private func passed(of lost: GTIDSet, in all: GTIDSet) -> GTIDSet {
+        var passed = GTIDSet()
+        for entry in lost.entries {
+            for range in entry.ranges {
+                var earlier = GTIDSet()
+                earlier.insert(source: entry.source, tag: entry.tag, range: 1...range.upperBound)
+                if earlier.intersection(all).isSubset(of: wanted) { passed.insert(source: entry.source, tag: entry.tag, range: range) }
+            }
+        }
+        return passed
     }
 
     private func obstacle(at replica: ReplicaStatus, _ index: UInt64, _ members: [MemberStatus]) -> String? {

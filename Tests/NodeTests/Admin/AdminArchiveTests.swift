@@ -12,6 +12,7 @@ import Testing
         let requests: [(HTTPRequest.Method, String, String)] = [
             (.put, "/v1/archive", #"{"url":"file:///a","interval":"1m","retain_age":null,"when_full":"purge"}"#),
             (.post, "/v1/archive/resume", "{}"), (.post, "/v1/archive/resume", #"{"force":true}"#), (.delete, "/v1/archive", "{}"),
+            (.post, "/v1/archive/verify", "{}"), (.post, "/v1/archive/accept", #"{"first_index":7}"#),
         ]
         for (method, path, body) in requests {
             #expect(try await fixture.change(method, path, body).decoded(as: ArchiveAnswer.self) == AdminSamples.archive, "\(path)")
@@ -21,7 +22,7 @@ import Testing
         #expect(
             fixture.changed == [
                 "archive file:///a each 60 s, no age limit, purge", "resume archive", "resume archive by force", "archive off",
-                "plan purge of archive to age(172800)",
+                "verify archive", "accept hole 7", "plan purge of archive to age(172800)",
             ])
     }
 

@@ -169,6 +169,16 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
         return AdminSamples.archive
     }
 
+    func verifyArchive() -> ArchiveAnswer {
+        note("verify archive")
+        return AdminSamples.archive
+    }
+
+    func acceptArchiveHole(_ acceptance: ArchiveAcceptance) -> ArchiveAnswer {
+        note("accept hole \(acceptance.firstIndex.value)")
+        return AdminSamples.archive
+    }
+
     func purgeArchive(_ request: ArchivePurgeRequest) throws(AdminError) -> PurgeAnswer {
         note("\(request.dryRun == true ? "plan " : "")purge of archive to \(try request.goal)")
         return AdminSamples.purge

@@ -16,7 +16,8 @@ import Testing
         (.post, "/v1/users", #"{"name":"cdc","password":"p"}"#), (.put, "/v1/users", #"{"name":"cdc","password":"p","keep_old":"1d"}"#),
         (.delete, "/v1/users/cdc", "{}"),
         (.put, "/v1/archive", #"{"url":"file:///a"}"#), (.delete, "/v1/archive", "{}"), (.post, "/v1/archive/resume", "{}"),
-        (.post, "/v1/archive/purge", #"{"keep_bytes":1}"#),
+        (.post, "/v1/archive/purge", #"{"keep_bytes":1}"#), (.post, "/v1/archive/verify", "{}"),
+        (.post, "/v1/archive/accept", #"{"first_index":7}"#),
     ]
 
     @Test func `every change goes to the leader, and the client gets the leader's answer`() async throws {

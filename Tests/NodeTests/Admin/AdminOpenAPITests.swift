@@ -30,6 +30,7 @@ import Testing
                     "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote",
                     "post /v1/purge",
                     "get /v1/archive", "put /v1/archive", "delete /v1/archive", "post /v1/archive/resume", "post /v1/archive/purge",
+                    "post /v1/archive/verify", "post /v1/archive/accept",
                     "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",
                     "post /v1/upstream/start", "post /v1/upstream/stop", "post /v1/upstream/switch", "post /v1/users", "put /v1/failover",
                     "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",

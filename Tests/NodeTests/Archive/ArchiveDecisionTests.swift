@@ -42,6 +42,7 @@ import Testing
         Row("a verified segment", .compare) { ($0.waitingSegments, $0.progress.stage) = (1, .verified) },
         Row("a compared segment", .record) { ($0.waitingSegments, $0.progress.stage) = (1, .compared) },
         Row("a recorded segment", .deletePieces(below: 100)) { $0.progress.piecesDeletedBelow = 50 },
+        Row("an idle leader compares each minute", .compare) { $0.now += 60_000 },
         Row("999 pieces", .wait) { $0.progress.pieceCount = 999 },
         Row("1000 pieces", .roll) { ($0.progress.pieceCount, $0.visibleIndex) = (1000, 121) },
         Row("1000 pieces of a closed segment", .uploadSegment) { ($0.progress.pieceCount, $0.waitingSegments) = (1000, 1) },

@@ -97,6 +97,18 @@ import Testing
         #expect(try !test.overview().alerts.contains { $0.has(.archiveGap) })
     }
 
+    @Test func `a hole is an alert with its transactions, until it is accepted`() throws {
+        var test = self
+        let gtids = try GTIDSet(parsing: "3e11fa47-71ca-11e1-9e33-c80aa9429562:4-5")
+        test.settings.archive?.archivedBelow = 100
+        test.settings.archive?.findings.add(.init(indexes: 10..<20, gtids: gtids, reason: "it is missing"))
+        let alert = try #require(try test.overview().answer.alerts?.first)
+        #expect(alert.has(.archiveDamaged) && alert.message == "the archive lacks \(gtids): it is missing")
+        #expect(alert.hint.contains("kingbus-ctl archive accept 10 "))
+        _ = test.settings.archive?.accept(holeAt: 10)
+        #expect(try test.overview().alerts.isEmpty && test.overview().answer.holes?.map(\.accepted) == [true])
+    }
+
     @Test func `a report with a huge archived set is sent without it`() throws {
         var report = ClusterFixture.report("n2", role: .leader, replicas: 1)
         report.archive = others

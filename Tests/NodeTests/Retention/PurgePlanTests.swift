@@ -35,14 +35,13 @@ import Testing
     }
 
     @Test func `segments that are not archived go only if a gap is accepted`() {
-        var archive = ArchiveSettings(url: "file:///a", timeline: .init(id: "t", firstIndex: 1), purged: GTIDSet())
-        archive.archivedBelow = 101
-        let kept = PurgePlan(of: Self.parts, purging: 3, holders: [LogHolder(archive, acceptsGap: false)])
+        let kept = PurgePlan(of: Self.parts, purging: 3, holders: [LogHolder(archiveNeeding: 101, acceptsGap: false)])
         #expect(kept.floor == 101 && kept.holding.map(\.byteCount) == [50] && kept.exceeded.isEmpty)
-        let forced = PurgePlan(of: Self.parts, purging: 3, holders: [LogHolder(archive, acceptsGap: true)])
+        let forced = PurgePlan(of: Self.parts, purging: 3, holders: [LogHolder(archiveNeeding: 101, acceptsGap: true)])
         #expect(forced.floor == 301 && forced.exceeded.map(\.holder.kind) == [.archive])
         // After a gap, and before the next timeline has begun, the rest of the log is kept for that.
-        #expect(PurgePlan(of: Array(Self.parts[2...]), purging: 1, holders: [LogHolder(archive, acceptsGap: false)]).floor == nil)
+        #expect(
+            PurgePlan(of: Array(Self.parts[2...]), purging: 1, holders: [LogHolder(archiveNeeding: 101, acceptsGap: false)]).floor == nil)
     }
 
     @Test(arguments: [(1 as UInt64, 1 as UInt64), (201, 101), (301, 101), (401, 401)])

@@ -189,7 +189,7 @@ final class ArchiveCluster {
             let envelope = EventEnvelope(timestamp: UInt32(world.time), serverID: 1, position: .startingAt(4), checksum: .crc32)
             let number = (state.executed.lastNumber(source: .sample) ?? 0) + 1
             let head = envelope.gtid(number) + envelope.query("BEGIN", database: "shop")
-            let rest = envelope.event(.writeRows, world.random.bytes(8) + [UInt8](repeating: 7, count: 400)) + envelope.commit
+            let rest = envelope.event(.writeRows, world.random.bytes(8) + [UInt8](repeating: 7, count: world.rowBytes)) + envelope.commit
             let format = state.epoch == 0 ? envelope.format("8.4.3", checksum: .crc32) : nil
             let (chunk, events): (Chunk, [UInt8]) =
                 if let format { (.whole, format) } else if state.openRun != nil { (.end, rest) } else if world.random.oneIn(8) {

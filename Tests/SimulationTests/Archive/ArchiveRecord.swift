@@ -1,4 +1,5 @@
 import Archive
+import Common
 import LogFormat
 
 /// What the oracle has seen one cluster commit. A copy of a node begins with the record of its cluster at that time.
@@ -12,6 +13,8 @@ struct ArchiveRecord {
     var floors: [String: [(index: UInt64, moment: Int)]] = [:]
     /// For each timeline, the highest committed `archivedBelow`.
     var recordedBelow: [String: UInt64] = [:]
+    /// The transactions before each segment, by its first index.
+    var executedBefore: [UInt64: GTIDSet] = [:]
     /// The highest floor of a purge that was forced.
     var forcedFloor: UInt64 = 0
     /// The timelines that the cluster had when it was forced or restored. It must add nothing to them.
@@ -26,6 +29,7 @@ struct ArchiveRecord {
     func cut(at state: LogState) -> ArchiveRecord {
         var record = self
         (record.chains, record.state) = (Array(chains.prefix(Int(state.index))), state)
+        record.executedBefore = executedBefore.filter { $0.key <= state.index }
         record.visibleIndex = min(visibleIndex, state.index)
         return record
     }

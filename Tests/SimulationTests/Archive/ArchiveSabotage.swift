@@ -18,4 +18,16 @@ enum ArchiveSabotage: CaseIterable, Sendable {
     case readsAcrossHole
     /// The leader does not look for a newer timeline that continues its own.
     case ignoresNewerTimelines
+    /// The nodes purge a recorded segment without asking whether the store still has it.
+    case purgesWithoutAsking
+    /// A purge does not stop at a hole that is noted in the log.
+    case purgesHoles
+    /// A lost segment is not uploaded again.
+    case repairsNothing
+    /// The leader does not see the holes in its log, and so reports their transactions as archived.
+    case forgetsHoles
+    /// A purge by age takes the node's time for the store's.
+    case trustsOwnClock
+    /// A purge by size does not notice that the listing has fewer bytes than were recorded.
+    case trustsRecordedSize
 }

@@ -174,11 +174,14 @@ struct ArchiveScenarioTests {
         try set(first)
         try pass(40)
         world.isWriting = false
+        let leader = try #require(first.leader)
+        leader.consensus.purge(below: try settings(first).archivedBelow) { _ in }
+        try pass(4)
         let lost = try #require(SegmentName(key: segmentKeys[1]))
         world.objects[lost.key] = nil
         world.uptime += 86_400_000
         try pass(10)
-        #expect(try archiver(first).opener.damage.first(in: settings(first))?.index == lost.firstIndex)
+        #expect(try settings(first).holes.map(\.indexes.lowerBound) == [lost.firstIndex])
         let before = segmentKeys
         // The recorded size still counts the missing object.
         let limit = try settings(first).byteCount - 1
@@ -189,7 +192,7 @@ struct ArchiveScenarioTests {
         #expect(segmentKeys == before)
         _ = try operations(first).purge(.bytes(0), isDryRun: false) { $1 }
         try pass(10)
-        #expect(try archiver(first).opener.damage.first(in: settings(first)) == nil)
+        #expect(try settings(first).holes.isEmpty)
         #expect(segmentKeys.first == before.last)
     }
 }

@@ -14,7 +14,7 @@ extension ArchiveSimulation {
 
     var living: [ArchiveCluster] { clusters.filter { !$0.isLost } }
 
-    private func perThousand(_ count: Int) -> Bool { random.below(1000) < count }
+    func perThousand(_ count: Int) -> Bool { random.below(1000) < count }
 
     func causeFaults() throws {
         guard let cluster = living.randomElement(using: &random) else { return }
@@ -40,6 +40,7 @@ extension ArchiveSimulation {
             if random.oneIn(3) { backup.source.lose() }
         }
         if seed.isMultiple(of: 5) { loseObjects() }
+        if seed % 5 < 3 { harmObjects() }
         if perThousand(50) { try upgrade(cluster) }
     }
 
@@ -157,6 +158,7 @@ extension ArchiveSimulation {
         else { return }
         if perThousand(100) { try purgeLog(leader, of: cluster) }
         guard let archive = leader.state.settings.archive else { return ask(cluster, "set") { try operations.set(try order()) } }
+        try lookAfter(archive, leader, of: cluster)
         if archive.pause != nil {
             if perThousand(250) { ask(cluster, "resume") { try operations.resume(force: random.oneIn(4)) } }
         } else if perThousand(80) {
@@ -169,13 +171,14 @@ extension ArchiveSimulation {
             var order = try order()
             order.isNew = random.oneIn(3)
             ask(cluster, order.isNew ? "set --new" : "set") { try operations.set(order) }
-        } else if perThousand(1) {
+        } else if perThousand(3) {
             ask(cluster, "off") { try operations.off() }
         }
     }
 
     func order() throws -> ArchiveOrder {
         var order = ArchiveOrder(url: Self.url)
+        order.checkRate = clusters.allSatisfy { $0.leader?.state.settings.featureLevel == .supported } ? 1 << 30 : nil
         order.intervalMilliseconds = 1000
         order.retainBytes = .some(random.oneIn(3) ? 8000 : nil)
         order.retainAge = .some(random.oneIn(5) ? 20 : nil)
@@ -200,10 +203,13 @@ extension ArchiveSimulation {
     }
 
     private func purgeLog(_ leader: ArchiveCluster.Process, of cluster: ArchiveCluster) throws {
-        guard let floor = leader.log.catalog.segments().randomElement(using: &random)?.firstIndex else { return }
+        guard var floor = leader.log.catalog.segments().randomElement(using: &random)?.firstIndex else { return }
         let isForced = random.oneIn(25)
+        if !isForced, sabotage != .purgesUnarchived { floor = try provenFloor(floor, leader, of: cluster) }
+        guard cluster.processes.contains(where: { $0 === leader }) else { return }
+        let passesHoles = sabotage == .purgesHoles && floor <= leader.state.settings.archive?.archivedBelow ?? 0
         if isForced { cluster.record.forcedFloor = max(cluster.record.forcedFloor, floor) }
-        leader.consensus.purge(below: floor, force: isForced || sabotage == .purgesUnarchived) { _ in }
+        leader.consensus.purge(below: floor, force: isForced || sabotage == .purgesUnarchived || passesHoles) { _ in }
         try cluster.settle()
     }
 

@@ -38,10 +38,14 @@ extension ArchiveSimulation {
         guard snapshot.state.index > cluster.record.chains.count else { return }
         var state = cluster.record.state ?? process.log.catalog.segments()[0].startState
         try process.log.catalog.forEachEntry(from: state.index + 1, through: snapshot.state.index) { header, payload in
-            let before = state.settings.archive
+            let (before, formerFloor) = (state.settings.archive, state.purgeFloor)
             try state.fold(header, payload: payload)
             cluster.record.chains.append(ShortChain(state.chain))
+            if state.segment.firstIndex == state.index { cluster.record.executedBefore[state.index] = state.executed }
             guard let archive = state.settings.archive else { return }
+            if state.purgeFloor > max(formerFloor, cluster.record.forcedFloor) {
+                try checkPurge(max(formerFloor, cluster.record.forcedFloor)..<state.purgeFloor, archive, of: cluster)
+            }
             guard state.purgeFloor <= max(archive.archivedBelow, cluster.record.forcedFloor) else {
                 throw Violation("3: \(cluster.name) purges below \(state.purgeFloor), and has archived below \(archive.archivedBelow)")
             }
@@ -64,6 +68,8 @@ extension ArchiveSimulation {
             count("conflicts", cluster.name)
             guard clusters.count > 1 else { throw Violation("the only cluster takes its own objects for foreign ones") }
         }
+        let holes = [before?.holes ?? [], archive.holes]
+        if holes[0] != holes[1] { count(holes[0].count > holes[1].count ? "closed holes" : "noted holes", "\(holes[1])") }
         if archive.lastGapAt != before?.lastGapAt, archive.lastGapAt != nil { count("gaps", cluster.name) }
         guard let before, before.timeline == archive.timeline, archive.pause == nil else { return }
         guard archive.hasSegments || !before.hasSegments else { throw Violation("4: \(cluster.name) purges its last recorded segment") }
@@ -86,7 +92,11 @@ extension ArchiveSimulation {
         var object = Object(bytes: bytes, version: oracle.next(), modifiedAt: time, isSound: true)
         defer { objects[key] = object }
         let timeline = String(key.prefix { $0 != "/" })
-        if cluster.record.inherited.contains(timeline) { fail(Violation("the forced cluster \(cluster.name) writes \(key)")) }
+        // A cluster that has resumed repairs the earlier timelines, too.
+        let resumedAt = cluster.record.recordedBelow.filter { !cluster.record.inherited.contains($0.key) }.values.max() ?? 0
+        if cluster.record.inherited.contains(timeline), SegmentName(key: key)?.firstIndex ?? .max >= resumedAt {
+            fail(Violation("the forced cluster \(cluster.name) writes \(key)"))
+        }
         if key.hasSuffix(".json"), oracle.storedAt[timeline] == nil { oracle.storedAt[timeline] = object.version }
         guard let name: any ObjectName = SegmentName(key: key) ?? PieceName(key: key) else { return }
         note("\(cluster.name) stores \(key)")
@@ -94,6 +104,7 @@ extension ArchiveSimulation {
             fail(Violation("1: \(cluster.name) uploads \(key), whose last entry is not visible"))
         }
         guard name is SegmentName else { return }
+        if name.firstIndex < cluster.record.archive?.archivedBelow ?? 0, objects[key]?.isSound != true { count("repairs") }
         // Nothing protects a recorded object from a late write that the store itself damages; the checksums of S3 make that unlikely.
         if objects[key]?.isSound != true, fails(8) {
             count("damaged uploads")
@@ -105,11 +116,12 @@ extension ArchiveSimulation {
     }
 
     func delete(_ key: String, by cluster: ArchiveCluster) {
-        guard objects.removeValue(forKey: key) != nil else { return }
+        guard let object = objects.removeValue(forKey: key) else { return }
         if let piece = PieceName(key: key), piece.firstIndex >= cluster.record.recordedBelow["\(piece.timeline)"] ?? 0 {
             fail(Violation("4: \(cluster.name) deletes \(key), whose segment is not recorded"))
         }
-        guard let name = SegmentName(key: key) else { return }
+        // A repair deletes a damaged object if the new one has another name.
+        guard let name = SegmentName(key: key), object.isSound else { return }
         count("deleted segments", "\(cluster.name) \(key)")
         guard let floor = cluster.record.floors["\(name.timeline)"]?.first(where: { $0.index > name.firstIndex }) else {
             return fail(Violation("4: \(cluster.name) deletes \(key), which is not below a committed floor"))
@@ -166,13 +178,14 @@ extension ArchiveSimulation {
             return true
         } catch let error as ArchiveError {
             note("a reader of \(cluster.name) stops: \(error)")
+            if !isHealed { archiver.opener.damage.note(error) }
             guard error.isDamage, isHealed, isIntact(settings, of: cluster) else { return false }
             throw Violation("a reader of \(cluster.name) stops in an archive that is complete: \(error)")
         }
     }
 
     /// The first indexes of the recorded segments that have an object of the cluster's history.
-    private func storedSegments(_ settings: ArchiveSettings, of cluster: ArchiveCluster) -> Set<UInt64> {
+    func storedSegments(_ settings: ArchiveSettings, of cluster: ArchiveCluster) -> Set<UInt64> {
         let chains = Set(cluster.record.chains)
         let names = objects.filter(\.value.isSound).keys.compactMap(SegmentName.init)
         return Set(names.filter { settings.timeline(of: $0.firstIndex) == "\($0.timeline)" && chains.contains($0.chain) }.map(\.firstIndex))
@@ -210,11 +223,12 @@ extension ArchiveSimulation {
             let leftover = objects.keys.contains { key in
                 guard key.hasPrefix(settings.timeline.id) else { return false }
                 return PieceName(key: key)?.firstIndex ?? .max < settings.archivedBelow
-                    || SegmentName(key: key)?.firstIndex ?? .max < settings.floor
+                    || undeletable == nil && SegmentName(key: key)?.firstIndex ?? .max < settings.floor
             }
             return !leftover && writer.failure == nil && writer.tail?.index == leader.state.index
                 && settings.archivedBelow == leader.state.segment.firstIndex
         }
+        finishChecks(of: cluster)
         guard violation == nil, let archiver = cluster.leader?.archiver, let settings = cluster.record.archive,
             let id = TimelineID(settings.timeline.id)
         else { return }
@@ -222,6 +236,7 @@ extension ArchiveSimulation {
     }
 
     private func checkEnd(_ cluster: ArchiveCluster, _ archiver: SimulatedArchiver, _ settings: ArchiveSettings, _ id: TimelineID) throws {
+        try checkHoles(cluster, archiver, settings)
         if try read(archiver, of: cluster) {
             let count = storedSegments(settings, of: cluster).count
             guard settings.segmentCount == count else {
@@ -229,19 +244,16 @@ extension ArchiveSimulation {
             }
         } else {
             guard oracle.hasLostObjects || clusters.count > 1 else { throw Violation("the only cluster has lost a segment") }
-            // A restore counts what it finds, and a foreign object counts for a lost one. Only a reader notices such a hole.
-            let listed = objects.keys.compactMap(SegmentName.init).filter { settings.timeline(of: $0.firstIndex) == "\($0.timeline)" }
-            let isCountWrong = Set(listed.map(\.firstIndex)).count != settings.segmentCount
-            guard !isCountWrong || archiver.opener.damage.first(in: settings) != nil else {
-                throw Violation("a segment is lost, and nobody is told")
-            }
+            guard !settings.holes.isEmpty else { throw Violation("8: a reader of \(cluster.name) stops, and no hole is noted") }
             count("reported losses")
         }
-        let end = try restore(cluster, try archiver.opener.open(settings), id)?.end
+        let archive = try archiver.opener.open(settings)
+        // This restore needs the first segment.
+        let end = settings.holes.isEmpty ? try restore(cluster, archive, id)?.end : try lastState(in: archive, id)
         guard end?.chain == cluster.record.state?.chain else {
             throw Violation("a restore ends with entry \(end?.index ?? 0), and the log with \(cluster.record.chains.count)")
         }
-        guard settings.retainAge == nil else { return }
+        guard settings.retainAge == nil, settings.holes.isEmpty else { return }
         let before = requests
         pass(rounds: 20)
         guard requests - before <= 10 else { throw Violation("an idle cluster makes \(requests - before) requests in 5 seconds") }

@@ -14,6 +14,10 @@ final class ArchiveSimulation: @unchecked Sendable {  // It has one thread.
         var version: Int
         var modifiedAt: UInt64
         var isSound: Bool
+        /// Whether it has lost its end, which every reader of its trailer notices.
+        var isCut = false
+        /// Whether it is in a storage class that cannot be read.
+        var isCold = false
     }
 
     /// How often things have happened, to show that the runs reach them.
@@ -43,12 +47,16 @@ final class ArchiveSimulation: @unchecked Sendable {  // It has one thread.
     var backups: [Backup] = []
     var isHealed = false
     var isWriting = true
+    /// The size of a transaction's rows.
+    var rowBytes = 400
     var isInConsensus = false
     private var depth = 0
 
     var objects: [String: Object] = [:]
     let pageNames: Int
     var storeDownUntil = 0
+    /// The credentials may not delete objects whose names contain this.
+    var undeletable: String?
     private(set) var requests = 0
     /// Changes of the store whose senders have given up.
     private var lateChanges: [(round: Int, change: () -> Void)] = []
@@ -70,6 +78,7 @@ final class ArchiveSimulation: @unchecked Sendable {  // It has one thread.
             settings.featureLevel = hasOlderBuild ? .four : .supported
             let nodes = try ArchiveCluster.found(count, settings: settings, seed: seed)
             if hasOlderBuild { nodes[0].level = .four }
+            if seed.isMultiple(of: 7) { undeletable = "/segments/" }
             clusters = [ArchiveCluster("A", nodes, ArchiveRecord(), in: self)]
             while round < Self.faultyRounds, violation == nil { pass(rounds: 1) }
             if violation == nil { try recover() }

@@ -27,7 +27,8 @@ struct ArchiveSimulationTests {
         }
         print(totals.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", "))
         guard Self.seed == nil, Self.first == 1, Self.count >= 20 else { return }
-        for event in ["conflicts", "restores", "older copies", "forced copies", "resume", "deleted segments", "damaged uploads", "gaps"] {
+        let events = ["conflicts", "restores", "older copies", "forced copies", "resume", "deleted segments", "damaged uploads", "gaps"]
+        for event in events + ["noted holes", "repairs", "moves", "harmed objects"] {
             #expect(totals[event] != nil, "no run has \(event)")
         }
     }

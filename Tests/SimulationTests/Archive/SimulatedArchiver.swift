@@ -18,13 +18,13 @@ final class SimulatedArchiver: ArchiveHost, @unchecked Sendable {  // The simula
     private(set) var session: ArchiveSession?
     /// Nil during a step, in which the rest of the simulation may go on.
     private(set) var writer: ArchiveWriter?
-    private var keeper: ArchiveKeeper?
+    private(set) var keeper: ArchiveKeeper?
     private let consensus: Consensus
     private let store: SimulatedStore
     private unowned let cluster: ArchiveCluster
     private unowned let world: ArchiveSimulation
     /// Seconds by which this machine's clock is ahead.
-    private let skew: UInt64
+    var skew: UInt64
     private var isDead = false
 
     init(_ consensus: Consensus, of cluster: ArchiveCluster, in world: ArchiveSimulation) {
@@ -35,6 +35,11 @@ final class SimulatedArchiver: ArchiveHost, @unchecked Sendable {  // The simula
             root.hides = { [unowned cluster] name in
                 cluster.record.archive.map { name.hasPrefix("2") && name.prefix($0.timeline.id.count) > $0.timeline.id } ?? false
             }
+        }
+        if world.seed.isMultiple(of: 3), world.fails(50) { skew = 3 * ArchiveSimulation.yearSeconds }
+        root.distorts = { [unowned world, skew] object in
+            if world.sabotage == .trustsOwnClock { object.modifiedAt += skew }
+            if world.sabotage == .trustsRecordedSize { object.bytes *= 2 }
         }
         store = root
         opener = ArchiveOpener(sealer: Self.sealer) { _, _ in root.handle(limits: nil) }
@@ -60,9 +65,12 @@ final class SimulatedArchiver: ArchiveHost, @unchecked Sendable {  // The simula
             if session === self.session { self.writer = writer }
             if !hasWorked { break }
         }
-        guard session === self.session, var keeper = keeper.take() else { return }
-        _ = keeper.step()
-        if session === self.session { self.keeper = keeper }
+        for _ in 0..<4 {
+            guard session === self.session, var keeper = keeper.take() else { break }
+            let hasWorked = keeper.step()
+            if session === self.session { self.keeper = keeper }
+            if !hasWorked { break }
+        }
     }
 
     private func follow() {
@@ -109,6 +117,7 @@ final class SimulatedArchiver: ArchiveHost, @unchecked Sendable {  // The simula
                 snapshot.state.settings.archive?.floor = floor
             }
         case .forcedClusterWrites where snapshot.state.settings.archive?.pause == .newCluster: snapshot.state.settings.archive?.pause = nil
+        case .forgetsHoles: snapshot.state.settings.archive?.findings.clamp(to: 0..<0)
         default: break
         }
         return snapshot

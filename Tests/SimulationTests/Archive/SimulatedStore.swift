@@ -1,3 +1,5 @@
+import Archive
+import LogFormat
 import ObjectStore
 
 /// One process's connection to the simulated bucket. During each request, the rest of the simulation may go on for a while.
@@ -9,6 +11,8 @@ final class SimulatedStore: ObjectStore, @unchecked Sendable {  // The simulatio
     private var isCancelled = false
     /// Names that listings leave out. Mutants use it.
     var hides: (String) -> Bool = { _ in false }
+    /// Changes what listings say about an object. Mutants use it.
+    var distorts: (inout ObjectListing.Object) -> Void = { _ in }
 
     init(_ url: StoreURL, _ world: ArchiveSimulation, for cluster: ArchiveCluster, parent: SimulatedStore? = nil) {
         (self.url, self.world, self.cluster, self.parent) = (url, world, cluster, parent)
@@ -19,6 +23,7 @@ final class SimulatedStore: ObjectStore, @unchecked Sendable {  // The simulatio
 
     private var isOpen: Bool { !isCancelled && parent?.isOpen != false }
     private func isHidden(_ name: String) -> Bool { hides(name) || parent?.isHidden(name) == true }
+    private var root: SimulatedStore { parent?.root ?? self }
 
     /// A change that has left its sender happens even if the sender dies, or has given up long ago.
     private func request<Answer>(changes: Bool = false, _ body: @escaping () -> Answer) throws(StoreError) -> Answer {
@@ -38,10 +43,16 @@ final class SimulatedStore: ObjectStore, @unchecked Sendable {  // The simulatio
     }
 
     func put(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
+        if world.sabotage == .repairsNothing, SegmentName(key: name)?.firstIndex ?? .max < cluster.record.archive?.archivedBelow ?? 0 {
+            return
+        }
         try request(changes: true) { [world, cluster] in world.store(bytes, as: name, by: cluster) }
     }
 
-    func delete(_ name: String) throws(StoreError) { try request(changes: true) { [world, cluster] in world.delete(name, by: cluster) } }
+    func delete(_ name: String) throws(StoreError) {
+        if world.undeletable.map(name.contains) == true { throw StoreError(.denied, "access is denied") }
+        try request(changes: true) { [world, cluster] in world.delete(name, by: cluster) }
+    }
 
     func beginUpload(_ name: String, expectedBytes: UInt64) -> any ObjectUpload { Upload(self, name) }
 
@@ -50,6 +61,7 @@ final class SimulatedStore: ObjectStore, @unchecked Sendable {  // The simulatio
             guard let object = try request({ [world] in world.objects[name] }) else {
                 return Pending(.failure(StoreError(.notFound, "\(name) does not exist")))
             }
+            if object.isCold { return Pending(.failure(StoreError(.archivedClass, "\(name) is in GLACIER"))) }
             let size = UInt64(object.bytes.count)
             let offsets = range.offsets(inObjectOf: size)
             let bytes = Array(object.bytes[Int(offsets.lowerBound)..<Int(offsets.upperBound)])
@@ -69,7 +81,12 @@ final class SimulatedStore: ObjectStore, @unchecked Sendable {  // The simulatio
             let page = names.sorted().prefix(min(query.limit, world.pageNames))
             return ObjectListing(
                 objects: page.compactMap { name in
-                    world.objects[name].map { ObjectListing.Object(name: name, bytes: UInt64($0.bytes.count), modifiedAt: $0.modifiedAt) }
+                    guard let object = world.objects[name] else { return nil }
+                    var listed = ObjectListing.Object(
+                        name: name, bytes: UInt64(object.bytes.count), modifiedAt: object.modifiedAt,
+                        coldClass: object.isCold ? "GLACIER" : nil)
+                    root.distorts(&listed)
+                    return listed
                 }, folders: page.filter { $0.hasSuffix("/") }, next: page.count < names.count ? page.last : nil)
         }
     }
