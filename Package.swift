@@ -205,7 +205,7 @@ let package = Package(
             "kingbus-ctl",
             [
                 "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
-                "Networking", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
+                "Networking", "NodeBase", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
             ]),
         // Prints, searches and verifies binlogs.
         program(
@@ -264,8 +264,8 @@ let package = Package(
         tests(
             "CtlTests",
             [
-                "ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Terminal", "TestSupport", "ToolArguments", "kingbus-ctl",
-                argumentParser, nioHTTP1,
+                "ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport",
+                "ToolArguments", "kingbus-ctl", argumentParser, nioHTTP1,
             ]),
         // binlog-inspect, with small files.
         tests(

@@ -254,7 +254,8 @@ struct BinlogInspect: ParsableCommand {
         options.print.schemaName = schema.map(Self.shown)
         options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         do throws(ToolError) {
-            options.archives = try archive.open(inputs, selecting: verify ? TransactionFilter() : options.filter, logLine: options.logLine)
+            options.archives = try archive.open(
+                inputs, selecting: verify ? TransactionFilter() : options.filter, verifies: verify, logLine: options.logLine)
             if !follow, format == .summary || resultFile != nil || !TerminalLine.sharesTerminalWithOutput {
                 options.meter = ProgressMeter("binlog-inspect: reading", of: InputKind.byteCount(of: inputs, options.archives))
             }

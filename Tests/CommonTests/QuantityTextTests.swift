@@ -7,7 +7,7 @@ import Testing
         arguments: [
             ("90s", 90 as UInt64), ("1h30m", 5400), ("1d 12h", 129_600), ("90min", 5400), ("2 hours", 7200), ("2Hours", 7200),
             ("1w", 604_800),
-            ("1500ms", 1),
+            ("1500ms", 1), ("2y", 63_072_000),
         ])
     func spans(text: String, seconds: UInt64) { #expect(QuantityText.seconds(text) == seconds) }
 

@@ -53,9 +53,12 @@ package final class SampleDirectory {
         EventEnvelope(timestamp: 1_700_000_000, serverID: 1, position: .startingAt(4), checksum: .crc32).format("8.4.3", checksum: checksum)
     }
 
-    /// - Parameter time: when the segment was begun, in seconds since 1970; 0 if it does not say.
-    package func appendSegment(at time: UInt64 = 0) throws {
+    /// - Parameters:
+    ///   - time: when the segment was begun, in seconds since 1970; 0 if it does not say.
+    ///   - lost: transactions that are skipped.
+    package func appendSegment(at time: UInt64 = 0, losing lost: GTIDSet = GTIDSet()) throws {
         var state = state
+        (state.lost, state.executed) = (state.lost.union(lost), state.executed.union(lost))
         state.segmentBeganAt = time
         try append(.segment, state.encoded())
     }

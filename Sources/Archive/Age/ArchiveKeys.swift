@@ -94,6 +94,9 @@ package struct ArchiveKeys: Equatable, Sendable {
         return SecretBytes(lines.joined().map { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) ? $0 ^ 0x20 : $0 })
     }
 
+    /// Each key alone, in their order.
+    package var separated: [ArchiveKeys] { keys.map { ArchiveKeys(keys: [$0]) } }
+
     /// These keys, and then those that earlier objects need.
     ///
     /// - Throws: ``Problem`` if they are more than ``maxCount``.

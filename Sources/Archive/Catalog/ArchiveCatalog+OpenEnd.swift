@@ -7,6 +7,22 @@ package struct ArchivedTail: Sendable {
     /// Its file is ``file``.
     package let segment: Segment
     package let file: PiecedFile
+
+    private static let verifiedAtOnce = 1 << 20
+
+    /// The state after its last entry. This reads and checks all pieces.
+    package func end() throws(ArchiveError) -> LogState {
+        var verifier = SegmentVerifier()
+        for offset in stride(from: 0, to: file.size(), by: Self.verifiedAtOnce) {
+            let bytes: [UInt8]
+            do { bytes = try file.bytes(at: offset, count: Self.verifiedAtOnce) } catch { throw ArchiveError(reading: error) }
+            do throws(SegmentFlaw) {
+                var position = 0
+                while position < bytes.count { position += try verifier.take(bytes.span.bytes.extracting(position..<bytes.count)) }
+            } catch { throw ArchiveError(error.kind == .newerVersion ? .newerFormat : .damaged, file.path, error.reason) }
+        }
+        return verifier.state ?? segment.startState
+    }
 }
 
 /// Where a timeline ended when a tool began to read it.
@@ -19,6 +35,12 @@ package struct OpenEnd: Sendable {
     package let tails: [ArchivedTail]
     /// What is missing, if the timeline has later pieces that cannot be reached. This is normal for a short time after a segment was closed.
     package let hole: ArchiveError?
+
+    /// The last state that is known without reading the pieces; nil if the timeline has no entries.
+    package var knownState: LogState? { tails.last?.segment.startState ?? lastSegment?.end }
+
+    /// The state after the last entry; nil if there is none. See ``ArchivedTail/end()``.
+    package func state() throws(ArchiveError) -> LogState? { try tails.last?.end() ?? lastSegment?.end }
 }
 
 extension ArchiveCatalog {
@@ -43,6 +65,30 @@ extension ArchiveCatalog {
         }
         let fixed = ArchiveCatalog(archive, lineage: lineage, indexes: indexes.clamped(to: 0..<(last == nil ? 0 : next)), isRecorded: false)
         return OpenEnd(catalog: fixed, lastSegment: last, tails: tails, hole: hole)
+    }
+
+    /// Finds the last pieces, whether the segments before them can be read or not. The result has no ``OpenEnd/lastSegment``.
+    ///
+    /// - Returns: nil if no pieces begin a segment after the closed ones.
+    package func openEndAfterHole() throws(ArchiveError) -> OpenEnd? {
+        let pieces = try archive.list(PieceName.self, in: timeline.id).map(\.name)
+        let tails = try lastTails(of: pieces, after: try lastName())
+        guard let first = tails.first?.segment.firstIndex, let last = tails.last else { return nil }
+        let isWhole = pieces.allSatisfy { ($0.firstIndex, $0.bytes.upperBound) <= (last.segment.firstIndex, last.file.size()) }
+        return OpenEnd(
+            catalog: ArchiveCatalog(archive, lineage: lineage, indexes: indexes.clamped(to: 0..<first), isRecorded: false),
+            lastSegment: nil, tails: tails, hole: isWhole ? nil : missingPiece(after: last, next: first))
+    }
+
+    /// The last segments in a row that are only pieces.
+    func lastTails(of pieces: [PieceName], after closed: SegmentName?) throws(ArchiveError) -> [ArchivedTail] {
+        var tails: [ArchivedTail] = []
+        let open = Dictionary(grouping: pieces.filter { $0.firstIndex > closed?.firstIndex ?? 0 }, by: \.firstIndex)
+        for (index, own) in open.sorted(by: { $0.key < $1.key }) {
+            guard let tail = try tail(own) else { continue }
+            tails = (follows(tail.segment, tails.last, nil, next: index) ? tails : []) + [tail]
+        }
+        return tails
     }
 
     /// Opens the pieces of one segment; nil if none begins with its first byte.

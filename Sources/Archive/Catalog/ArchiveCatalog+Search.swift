@@ -4,6 +4,8 @@ import LogStore
 extension ArchiveCatalog {
     /// The most names that a bisection holds.
     private static let bisectedNames = 999
+    /// The most segments that ``checkSegments(before:arrivedSince:from:)`` opens.
+    private static let maxCheckedSegments = 100
 
     /// Finds the last segment whose start state meets a condition, by bisection. Each step reads one trailer.
     ///
@@ -49,8 +51,8 @@ extension ArchiveCatalog {
     /// opens only that segment and those without transactions directly before it. The times in names are rounded up, so the segment's
     /// transactions may all be up to a second too early.
     ///
-    /// A name does not show where its segment ends. So a missing segment is not noticed if a later one has only earlier transactions. It has
-    /// the wanted transaction only if the times are out of order by a whole segment.
+    /// A name does not show where its segment ends. So ``checkSegments(before:arrivedSince:from:)`` looks for a missing segment that a later one
+    /// with only earlier transactions would hide.
     ///
     /// - Parameters:
     ///   - time: microseconds since 1970.
@@ -73,6 +75,7 @@ extension ArchiveCatalog {
             // This throws if one of the last segments is missing.
             var last = try segment(beginningWith: earlier?.firstIndex ?? first)
             while let next = try segment(after: last.end) { last = next }
+            try checkSegments(before: last.segment.startState, arrivedSince: time, from: first)
             return nil
         }
         let result = try segment(beginningWith: found.firstIndex)
@@ -81,7 +84,29 @@ extension ArchiveCatalog {
         while case let before = later.segment.startState.segment.firstIndex, before >= expected, before < later.name.firstIndex {
             later = try segment(beginningWith: before)
         }
+        try checkSegments(before: later.segment.startState, arrivedSince: time, from: first)
         return result
+    }
+
+    /// Follows the log backwards through the segments that were closed at a time or later. Only these can have a transaction that was committed
+    /// then, also if the commit times are out of order. Usually there is none. It ends at an object that cannot be read, whose name has its times.
+    ///
+    /// - Parameters:
+    ///   - start: the state that a segment begins with.
+    ///   - time: microseconds since 1970.
+    ///   - first: the first index of the first segment that counts.
+    /// - Throws: ``ArchiveError``: `missing` if one of them has no object.
+    package func checkSegments(before start: LogState, arrivedSince time: UInt64, from first: UInt64) throws(ArchiveError) {
+        var start = start
+        for _ in 0..<Self.maxCheckedSegments {
+            let index = start.segment.firstIndex
+            guard start.segmentBeganAt > time / 1_000_000, index >= max(first, 1) else { return }
+            guard try !names(at: index).isEmpty else { throw missing(index) }
+            do { start = try segment(beginningWith: index).segment.startState } catch {
+                guard error.isDamage else { throw error }
+                return
+            }
+        }
     }
 
     /// The name of the newest segment; nil if there is none.

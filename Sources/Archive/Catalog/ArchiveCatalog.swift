@@ -30,6 +30,11 @@ package struct ArchiveCatalog: Sendable {
         self.init(archive, lineage: timeline.lineage, indexes: 0 ..< .max, isRecorded: false)
     }
 
+    /// Everything in the folder of a timeline: with an abandoned branch, and without ancestors.
+    init(_ archive: ArchiveStore, objectsOf id: TimelineID) {
+        self.init(archive, lineage: [Timeline.Start(id: id, firstIndex: 0)], indexes: 0 ..< .max, isRecorded: false)
+    }
+
     /// The segments that a cluster has recorded.
     ///
     /// - Throws: ``ArchiveError``: `newerFormat` if the id of a timeline has an unknown form.

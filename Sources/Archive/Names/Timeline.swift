@@ -1,7 +1,7 @@
 import Common
 import FoundationEssentials
 
-/// The contents of `timeline.json`, which is written before a timeline's other objects and never changed.
+/// The contents of `timeline.json`, which is written before a timeline's other objects. Its contents never change.
 ///
 ///     {"ancestors":[{"first_index":1,"id":"20261225T213000Z-3fa9c1d2"}],"cluster_id":"…","first_index":4711,"format":1}
 package struct Timeline: Hashable, Sendable {

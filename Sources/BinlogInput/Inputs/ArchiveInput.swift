@@ -30,28 +30,35 @@ package final class ArchiveInput: Sendable {
     let unselectedIndex: UInt64
     /// About how many bytes the segments from ``firstIndex`` on have without compression.
     let estimatedBytes: UInt64
+    /// The missing first segments, if they are an error. It is thrown after the other segments were read.
+    let missingBeginning: ArchiveError?
     /// An error of the search for definitions. The next pass may not meet it, and would then use wrong definitions.
     let earlierFailure = Mutex<ToolError?>(nil)
 
     /// Chooses the timeline, and finds its end.
     ///
-    /// - Parameter margin: see ``defaultMargin``.
+    /// - Parameters:
+    ///   - margin: see ``defaultMargin``.
+    ///   - verifies: whether it is an error, and not only a warning, if the first segments are missing.
+    ///   - logLine: gets a line if the timeline lacks transactions that the filter may select.
     /// - Throws: `usage` if the URL must name a timeline.
     package init(
         _ argument: String, _ store: ArchiveStore, selecting filter: TransactionFilter, margin: Int = defaultMargin,
-        logLine: (String) -> Void
+        verifies: Bool = false, logLine: (String) -> Void
     ) throws(ToolError) {
         let catalog = ArchiveCatalog(store, timeline: try store.timelineOfURL())
         let end: OpenEnd
         var objects: [ListedObject<SegmentName>] = []
         var first = 0
         do throws(ArchiveError) {
-            end = try Self.settledEnd(of: catalog)
+            (end, missingBeginning) = try Self.settledEnd(of: catalog, verifies: verifies)
             try end.catalog.forEach { object in
                 objects.append(object)
                 return true
             }
             if objects.count > margin { first = max(0, try Self.firstSelected(of: objects, in: end.catalog, filter) - margin) }
+            let lacks = try ArchiveLacks(of: end, objects, selecting: filter, looksForFloor: !verifies)
+            for line in lacks.lines { logLine("\(argument): \(line)") }
         } catch { throw ToolError(error) }
         if first > 0, margin > 0 { logLine("\(argument): the first \(first) segments are not read: they are long before the selection") }
         let until = filter.until ?? .max
@@ -67,15 +74,35 @@ package final class ArchiveInput: Sendable {
         estimatedBytes = UInt64(min(stored * ratio, 1e18)) + end.tails.reduce(0) { $0 + $1.file.size() }
     }
 
-    private static func settledEnd(of catalog: ArchiveCatalog) throws(ArchiveError) -> OpenEnd {
-        let deadline = ContinuousClock.now + holeTimeout
+    private static func settledEnd(
+        of catalog: ArchiveCatalog, verifies: Bool
+    ) throws(ArchiveError) -> (OpenEnd, missingBeginning: ArchiveError?) {
+        let start = ContinuousClock.now
         while true {
             let end = try catalog.openEnd()
-            guard end.hole != nil, .now < deadline, let written = try catalog.archive.lastWrittenAt(catalog.timeline.id),
-                written > UInt64(clamping: time(nil)) &- maxHoleAge
-            else { return end }
+            var missing: ArchiveError?
+            // The reader meets other damage itself, after it has printed what is before that.
+            do { if verifies { missing = try end.missingBeginning() } } catch { if !error.isDamage { throw error } }
+            // A purge is archived with the next piece.
+            let interval = Duration.milliseconds(end.knownState?.settings.archive?.intervalMilliseconds ?? 0)
+            var mayClose = missing != nil && .now < start + min(interval * 2 + .seconds(2), holeTimeout)
+            if end.hole != nil, .now < start + holeTimeout, let written = try catalog.archive.lastWrittenAt(catalog.timeline.id) {
+                mayClose = mayClose || written > UInt64(clamping: time(nil)) &- maxHoleAge
+            }
+            guard mayClose else { return (end, missing) }
             sleep(1)
         }
+    }
+
+    /// Whether a segment that begins with this state is of another history than the input.
+    package func contradicts(_ start: LogState) throws(ToolError) -> Bool {
+        if let tail = end.tails.first(where: { $0.segment.firstIndex == start.index + 1 }) { return !tail.segment.continues(start) }
+        let before = start.segment.firstIndex
+        guard start.index < end.knownState?.index ?? 0 else { return start.chain != end.knownState?.chain }
+        do {
+            let names = try end.catalog.list(before..<before + 1).map(\.name)
+            return !names.isEmpty && !names.contains { $0.chain == ShortChain(start.chain) }
+        } catch { throw ToolError(error) }
     }
 
     /// The place of the first object that may have selected transactions; the number of objects if none has any.
@@ -86,8 +113,13 @@ package final class ArchiveInput: Sendable {
         if let since = filter.since {
             first = objects.firstIndex { ($0.name.seconds?.upperBound).map { $0 * 1_000_000 >= since } == true } ?? objects.count
             // A missing segment has no name. The chain from the last earlier transaction on shows whether there is a gap.
-            for object in objects[(objects[..<first].lastIndex { $0.name.seconds != nil } ?? 0)..<first] {
-                _ = try catalog.segment(after: try catalog.segment(beginningWith: object.name.firstIndex).end)
+            let earlier = objects[(objects[..<first].lastIndex { $0.name.seconds != nil } ?? 0)..<first]
+            for object in earlier {
+                let segment = try catalog.segment(beginningWith: object.name.firstIndex)
+                if object == earlier.first {
+                    try catalog.checkSegments(before: segment.segment.startState, arrivedSince: since, from: objects[0].name.firstIndex)
+                }
+                _ = try catalog.segment(after: segment.end)
             }
         }
         if let wanted = filter.included, let segment = try catalog.lastSegment(whereStart: { wanted.intersection($0.executed).isEmpty }) {

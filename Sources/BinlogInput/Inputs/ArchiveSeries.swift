@@ -39,7 +39,7 @@ package struct ArchiveSeries {
 
     /// The next segment; nil after the last one.
     ///
-    /// - Throws: `damaged` also at the end, if there are later pieces that cannot be reached.
+    /// - Throws: `damaged` also at the end, if there are later pieces that cannot be reached, or the first segments were missing.
     package mutating func next() throws(ToolError) -> ArchivedPart? {
         let isFirstTail = !isInTails
         do throws(ArchiveError) {
@@ -54,7 +54,7 @@ package struct ArchiveSeries {
         } catch { throw ToolError(error) }
         isInTails = true
         guard let tail = tails.popFirst() else {
-            guard let hole = input.end.hole else { return nil }
+            guard let hole = input.missingBeginning ?? input.end.hole else { return nil }
             throw ToolError(hole)
         }
         return ArchivedPart(segment: tail.segment, end: nil, timeIndex: nil, followsGap: isFirstTail && stopIndex < .max) { tail.file }

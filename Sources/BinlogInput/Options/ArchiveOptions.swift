@@ -40,7 +40,10 @@ package struct ArchiveOptions: ParsableArguments, Sendable {
     }
 
     /// Reads the files of the options. This sends no request.
-    package func store(at text: String) throws(ToolError) -> ArchiveStore {
+    package func store(at text: String) throws(ToolError) -> ArchiveStore { try login(at: text).store }
+
+    /// As ``store(at:)``, with the key of `--credentials-file`. That may be a pipe, which can be read only once.
+    package func login(at text: String) throws(ToolError) -> (store: ArchiveStore, credentials: StoreCredentials?) {
         let url: StoreURL
         do { url = try self.url(text) } catch { throw ToolError(.usage, file: "the URL", error.message) }
         let keys: ArchiveKeys
@@ -52,19 +55,21 @@ package struct ArchiveOptions: ParsableArguments, Sendable {
             if let credentialsFile, case .s3(let location) = url.place {
                 options.credentials = try StoreCredentials(file: credentialsFile, profile: location.profile)
             }
-            return ArchiveStore(store: try url.open(options), keys: keys)
+            return (ArchiveStore(store: try url.open(options), keys: keys), options.credentials)
         } catch { throw ToolError(ArchiveError(error, url.location(of: ""))) }
     }
 
     /// Opens the inputs that are archives.
     ///
-    /// - Parameter filter: segments long before the transactions that it selects are left out.
-    package func open(_ inputs: [String], selecting filter: TransactionFilter, logLine: (String) -> Void) throws(ToolError)
-        -> [String: ArchiveInput]
-    {
+    /// - Parameters:
+    ///   - filter: segments long before the transactions that it selects are left out.
+    ///   - verifies: see ``ArchiveInput``.
+    package func open(
+        _ inputs: [String], selecting filter: TransactionFilter, verifies: Bool = false, logLine: (String) -> Void
+    ) throws(ToolError) -> [String: ArchiveInput] {
         var archives: [String: ArchiveInput] = [:]
         for input in inputs where StoreURL.isURL(input) && archives[input] == nil {
-            archives[input] = try ArchiveInput(input, try store(at: input), selecting: filter, logLine: logLine)
+            archives[input] = try ArchiveInput(input, try store(at: input), selecting: filter, verifies: verifies, logLine: logLine)
         }
         return archives
     }

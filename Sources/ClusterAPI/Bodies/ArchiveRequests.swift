@@ -21,6 +21,10 @@ package struct ArchiveChange: RequestParameters {
     package var sessionToken: String?
     @Field("Secret keys of age. The first one encrypts from now on. Earlier keys are kept to decrypt.")
     package var keys: [String]?
+    @Field("Secret keys of age that only decrypt.")
+    package var oldKeys: [String]?
+    @Field("The public key of an earlier key that the cluster forgets, even if objects need it.")
+    package var forgetKey: String?
     @Field("How often new transactions are uploaded: seconds, or a text like 5s.")
     package var interval: AgeAmount?
     @Field("The oldest segments are deleted while the archive is larger: bytes, or a text like 2TiB. Null for no limit.")
@@ -31,10 +35,14 @@ package struct ArchiveChange: RequestParameters {
     package var whenFull: ArchiveAnswer.WhenFull?
     @Field("How much of the archive the leader reads each second to check all bytes: bytes, or a text like 2MiB. 0 for none.")
     package var checkRate: ByteAmount?
-    @Field("Whether to begin again from the nodes' log, if the URL does not have the cluster's archive.")
+    @Field(
+        "Whether to begin again from the nodes' log, if the URL does not have the cluster's archive, or has one that the log does not continue."
+    )
     package var new: Bool?
     @Field("Whether an endpoint on another machine may be used without TLS.")
     package var insecure: Bool?
+    @Field("Whether nothing is changed. The error archive_incomplete then names the transactions that a new timeline would hide.")
+    package var dryRun: Bool?
 
     package init() {}
 
@@ -43,12 +51,15 @@ package struct ArchiveChange: RequestParameters {
 
 /// The body of `POST /v1/archive/resume`.
 package struct ArchiveResumption: RequestParameters {
-    @Field("Whether to go on although the last timeline is missing, or another cluster writes to it.")
+    @Field(
+        "Whether to go on although the last timeline is missing, another cluster writes to it, or it has transactions that the nodes lack.")
     package var force: Bool?
+    @Field("Whether nothing is changed. The error archive_incomplete then names the transactions that the new timeline would hide.")
+    package var dryRun: Bool?
 
     package init() {}
 
-    package init(force: Bool) { self.force = force }
+    package init(force: Bool, dryRun: Bool? = nil) { (self.force, self.dryRun) = (force, dryRun) }
 }
 
 /// The body of `POST /v1/archive/purge`: one of the first three says which archived segments to delete.

@@ -13,7 +13,7 @@ public enum QuantityText {
         return nil
     }
 
-    /// Nanoseconds of `100ms`, `5s`, `90min`, `1h30m`, `2 hours`, `7d`; nil for other text.
+    /// Nanoseconds of `100ms`, `5s`, `90min`, `1h30m`, `2 hours`, `7d`, `2y`; nil for other text. A year has 365 days.
     public static func nanoseconds(_ text: String) -> Int64? {
         guard let parts = durationParts(text) else { return nil }
         var total: Int64 = 0
@@ -64,6 +64,7 @@ public enum QuantityText {
         case "h", "hr", "hrs", "hour", "hours": 3_600_000_000_000
         case "d", "day", "days": 86_400_000_000_000
         case "w", "week", "weeks": 604_800_000_000_000
+        case "y", "year", "years": 365 * 86_400_000_000_000
         default: nil
         }
     }

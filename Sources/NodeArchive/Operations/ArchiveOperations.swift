@@ -37,7 +37,8 @@ package final class ArchiveOperations: Sendable {
 
     // MARK: - Set and off
 
-    /// Turns the archive on, or changes it. The store is used only if the order has a URL, credentials or keys, or asks for a new timeline.
+    /// Turns the archive on, or changes it. The store is used only if the order has a URL, credentials or keys, or asks for a new timeline. A
+    /// paused cluster only reads it.
     ///
     /// - Throws: also ``ClusterSettings/LevelError`` if a member is too old; ``NodeError`` if no secret can be stored.
     package func set(_ order: ArchiveOrder) throws {
@@ -45,40 +46,72 @@ package final class ArchiveOperations: Sendable {
         try asLeader { term, state in
             let seen = state.settings.archive
             guard seen != nil || order.url != nil else { throw ArchiveRefusal.off }
+            guard seen?.isDetached != true || !order.isNew else { throw ArchiveRefusal.detached }
             var next = seen ?? ArchiveSettings(url: "", timeline: .init(id: "", firstIndex: 0), purged: GTIDSet())
+            try order.applyLogin(to: &next, opener) { keys, settings in
+                let archive = try opener.connect(settings, limits: Self.limits)
+                defer { archive.store.cancel() }
+                return try ArchiveCatalog(archive, settings: settings).unneeded(of: keys)
+            }
             var all = state.settings
             all.archive = next
             try all.checkLevel()
-            try order.applyLogin(to: &next, opener)
-            let isMoved = next.url != seen?.url
-            var id: TimelineID?
+            if next.url != seen?.url { try order.checkIsOutside(host.log.directory) }
+            var timeline: NewTimeline?
             if seen.map(ArchiveOpener.Login.init) != ArchiveOpener.Login(next) || order.isNew {
                 let archive = try opener.connect(next, limits: Self.limits)
                 defer { archive.store.cancel() }
-                try checkOwner(of: archive, is: state.clusterID)
-                try probe(archive.store)
-                if seen == nil || order.isNew {
-                    id = host.newTimelineID(after: try archive.timelineIDs() + next.timelines.compactMap { TimelineID($0.id) })
-                } else if isMoved, let lack = try lack(in: try ArchiveCatalog(archive, next, in: host.catalog), next) {
-                    throw ArchiveRefusal(
-                        .incomplete, "the new URL does not have the cluster's archive: \(lack)",
-                        hint: "Copy all objects there first. Or add --new to begin again with the log that the nodes have.")
-                }
+                timeline = try prepare(archive, for: order, next, after: seen)
             }
-            try commit(order, next, beginning: id, after: seen, in: term)
+            guard !order.isDryRun else { return }
+            try commit(order, next, beginning: timeline, after: seen, in: term)
             // The same request without `isNew` completes one that has failed here.
-            if id != nil || (order.url != nil && seen?.lastGapAt == nil) { try storeTimeline(in: term) }
+            if timeline != nil || (order.url != nil && seen?.lastGapAt == nil) { try storeTimeline(in: term) }
         }
     }
 
+    /// Checks that the cluster can go on with this store.
+    ///
+    /// - Returns: the timeline that begins; nil if the present one goes on.
+    private func prepare(
+        _ archive: ArchiveStore, for order: ArchiveOrder, _ next: ArchiveSettings, after seen: ArchiveSettings?
+    ) throws -> NewTimeline? {
+        try checkOwner(of: archive)
+        if !order.isDryRun, seen?.pause == nil || order.isNew { try StoreProbe(archive.store, number: host.random()).run() }
+        if let seen, !order.isNew {
+            guard next.url != seen.url else { return nil }
+            let original = try? ArchiveCatalog(try opener.open(seen, limits: Self.limits), seen, in: host.catalog)
+            let copy = ArchiveCopy(catalog: try ArchiveCatalog(archive, next, in: host.catalog), settings: next)
+            guard let flaw = try copy.flaw(comparedWith: original) else { return nil }
+            throw ArchiveRefusal(
+                .incomplete, "the new URL does not have the cluster's archive: \(flaw)",
+                hint: "Copy all objects there first. Or add --new to begin again with the log that the nodes have.")
+        }
+        var timeline = try NewTimeline(in: archive, after: next.timelines, host: host)
+        if !order.isNew {
+            do { try timeline.continueStore() } catch let error as ArchiveError where error.code == .noKey {
+                throw ArchiveRefusal(
+                    .incomplete, "the store's archive cannot be continued: \(error)",
+                    hint: "Give the archive's keys with --key-file. Or add --new to begin again with the log that the nodes have.")
+            }
+        }
+        if !order.isNew || order.isDryRun {
+            try timeline.checkHidesNothing(
+                leaving: seen, hint: "Add --new to begin again with the log that the nodes have. Tools can still read the former timelines."
+            )
+        }
+        if !order.isDryRun { try timeline.markEmptyStore() }
+        return timeline
+    }
+
     private func commit(
-        _ order: ArchiveOrder, _ checked: ArchiveSettings, beginning id: TimelineID?, after seen: ArchiveSettings?, in term: UInt64
+        _ order: ArchiveOrder, _ checked: ArchiveSettings, beginning timeline: NewTimeline?, after seen: ArchiveSettings?, in term: UInt64
     ) throws {
-        try host.changeArchive(in: term) { [log = host.catalog] archive, state in
+        try host.changeArchive(in: term) { archive, state in
             guard archive.map(ArchiveOpener.Login.init) == seen.map(ArchiveOpener.Login.init) else { throw ArchiveRefusal.changed }
             var next = archive ?? checked
-            if let id {
-                try next.begin(id, in: log, state)
+            if let timeline {
+                try timeline.apply(to: &next, state)
             } else if next.url != checked.url {
                 // What was written since the check is only at the former URL.
                 guard next.timeline == checked.timeline, next.isTimelineStored == checked.isTimelineStored,
@@ -93,53 +126,24 @@ package final class ArchiveOperations: Sendable {
 
     /// Forgets the archive, with its credentials and keys. No object is deleted. It is no error if there is none.
     package func off() throws {
-        try asLeader { term, _ in try host.changeArchive(in: term) { archive, _ in archive = nil } }
-    }
-
-    /// Two clusters under one prefix would leave tools without a way to choose.
-    private func checkOwner(of archive: ArchiveStore, is clusterID: SourceID) throws {
-        guard let owner = try archive.owner(), owner.clusterID != clusterID else { return }
-        throw ArchiveRefusal(
-            .otherCluster, "\(archive.location(of: owner.id.fileKey)) belongs to the cluster \(owner.clusterID), and this is \(clusterID)",
-            hint: "Give each cluster a prefix or a folder of its own.")
-    }
-
-    /// Tries each kind of request that the archive needs, so that a missing permission shows now and not at the first purge.
-    private func probe(_ store: any ObjectStore) throws {
-        let prefix = "probe-\(host.random())-"
-        let (names, bytes) = (["a", "b", "c"].map { prefix + $0 }, Array("Kingbus tests the store.\n".utf8))
-        var written: [String] = []
-        // After a failure, the first error is the one to report.
-        defer { for name in written { try? store.delete(name) } }
-        for name in [names[1], names[2], names[0]] {
-            try store.put(name, bytes)
-            written.append(name)
-        }
-        guard try store.listAll(ListQuery(prefix: prefix, startAfter: names[0])).objects.map(\.name) == Array(names[1...]) else {
-            throw ArchiveRefusal(
-                .store, "\(store.url) does not list new objects at once and in the order of their names",
-                hint: "Use another store. Directory buckets of S3 cannot be used.")
-        }
-        guard try store.read(names[0], .suffix(4)).bytes == bytes.suffix(4) else {
-            throw ArchiveRefusal(.store, "\(store.url) returns other bytes than were written", hint: "Use another store.")
-        }
-        while let name = written.popLast() { try store.delete(name) }
-    }
-
-    /// Which of the timeline's description and its last recorded segment the store lacks; nil if it has both.
-    private func lack(in catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws(ArchiveError) -> ArchiveError? {
-        do throws(ArchiveError) {
-            if settings.isTimelineStored {
-                try catalog.checkTimeline()
-            } else if try catalog.archive.owner() == nil {
-                return ArchiveError(.missing, catalog.archive.location(of: ""), "it has no timeline")
+        try asLeader { term, _ in
+            try host.changeArchive(in: term) { archive, _ in
+                // The copy would also forget that it is one, and the next `set` would take the real archive over.
+                guard archive?.isDetached != true else { throw ArchiveRefusal.detached }
+                archive = nil
             }
-            if settings.hasSegments, let next = catalog.following { _ = try catalog.name(of: ClosedSegment(before: next)) }
-            return nil
-        } catch {
-            guard error.isDamage else { throw error }
-            return error
         }
+    }
+
+    /// Two clusters under one prefix would leave tools without a way to choose. This lists and reads, which is all that a paused cluster does.
+    private func checkOwner(of archive: ArchiveStore) throws {
+        var owner = try archive.owner()
+        do { if owner == nil { owner = try archive.newestTimeline() } } catch { if !error.isDamage { throw error } }
+        let clusterID = host.snapshot.state.clusterID
+        guard let owner, owner.clusterID != clusterID else { return }
+        throw ArchiveRefusal(
+            .otherCluster, "\(archive.location(of: "\(owner.id)")) belongs to the cluster \(owner.clusterID), and this is \(clusterID)",
+            hint: "Give each cluster a prefix or a folder of its own.")
     }
 
     // MARK: - Resume
@@ -148,28 +152,35 @@ package final class ArchiveOperations: Sendable {
     ///
     /// Without `force`, the first call only begins to watch the store, and throws `watching`. So do later ones, until three intervals are over.
     ///
-    /// - Parameter force: whether to go on although another cluster writes, or the store lacks the archive. Without its last recorded segment, the
-    ///   archive begins again with the nodes' log.
-    package func resume(force: Bool) throws {
+    /// - Parameters:
+    ///   - force: whether to go on although another cluster writes, the store lacks the archive, or the archive has transactions that the cluster
+    ///     lacks. Without any recorded segment, the archive begins again with the nodes' log.
+    ///   - isDryRun: whether only to check that no transactions would be hidden, also with `force`.
+    package func resume(force: Bool, isDryRun: Bool = false) throws {
         try asLeader { term, state in
             guard let seen = state.settings.archive else { throw ArchiveRefusal.off }
+            guard !seen.isDetached else { throw ArchiveRefusal.detached }
             let catalog = try ArchiveCatalog(try opener.open(seen, limits: Self.limits), seen, in: host.catalog)
-            try checkOwner(of: catalog.archive, is: state.clusterID)
-            if !force { try checkMayResume(catalog, seen) }
-            let id = host.newTimelineID(after: try catalog.archive.timelineIDs() + catalog.lineage.map(\.id))
-            let continued = try continuation(of: seen, catalog, as: id)
-            try host.changeArchive(in: term) { [log = host.catalog, time = host.time] archive, state in
+            try checkOwner(of: catalog.archive)
+            if !force, !isDryRun { try checkMayResume(catalog, seen) }
+            var timeline = try NewTimeline(in: catalog.archive, after: seen.timelines, host: host)
+            try timeline.resume(seen, catalog)
+            if !force || isDryRun {
+                try timeline.checkHidesNothing(
+                    hint:
+                        "Try again after the cluster has read them from the upstream. If that no longer has them, restore the cluster with "
+                        + "kingbus-ctl recover --from-archive. Or add --force to give them up.")
+            }
+            guard !isDryRun else { return }
+            // The credentials of a paused cluster were only tried for reading.
+            try StoreProbe(catalog.archive.store, number: host.random()).run()
+            try timeline.markEmptyStore()
+            try host.changeArchive(in: term) { [timeline, time = host.time] archive, state in
                 guard var next = archive, next.url == seen.url, next.timelines == seen.timelines,
                     (next.floor, next.archivedBelow) == (seen.floor, seen.archivedBelow)
                 else { throw ArchiveRefusal.changed }
-                if let continued {
-                    (next.timelines, next.floor, next.purged) = (continued.timelines, continued.floor, continued.purged)
-                    (next.segmentCount, next.byteCount) = (continued.segmentCount, continued.byteCount)
-                    (next.isTimelineStored, next.pause) = (false, nil)
-                } else {
-                    try next.begin(id, in: log, state)
-                    if next.floor > seen.floor { next.lastGapAt = time }
-                }
+                try timeline.apply(to: &next, state)
+                if !next.hasSegments, next.floor > seen.floor { next.lastGapAt = time }
                 archive = next
             }
             try storeTimeline(in: term)
@@ -177,7 +188,7 @@ package final class ArchiveOperations: Sendable {
     }
 
     private func checkMayResume(_ catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws {
-        if let lack = try lack(in: catalog, settings) {
+        if let lack = try ArchiveCopy(catalog: catalog, settings: settings).lack() {
             throw ArchiveRefusal(
                 .incomplete, "the store does not have the cluster's archive: \(lack)",
                 hint: "Mount or restore it. Or add --force to begin again with what is left.")
@@ -216,29 +227,6 @@ package final class ArchiveOperations: Sendable {
         }
     }
 
-    /// The settings with one more timeline; nil if the store has no recorded segment that the nodes' log continues.
-    private func continuation(of settings: ArchiveSettings, _ catalog: ArchiveCatalog, as id: TimelineID) throws -> ArchiveSettings? {
-        guard settings.hasSegments, host.firstLocalIndex <= settings.archivedBelow, let following = catalog.following else { return nil }
-        do { _ = try catalog.name(of: ClosedSegment(before: following)) } catch {
-            guard error.code == .missing else { throw error }
-            return nil
-        }
-        var next = settings
-        // While this cluster was paused, the retention of the other one may have deleted the first segments.
-        if let first = try catalog.list(limit: 1).first?.name, first.firstIndex > settings.floor {
-            (next.floor, next.purged) = (first.firstIndex, try catalog.archive.open(first).segment.startState.executed)
-            (next.segmentCount, next.byteCount) = try catalog.tally()
-        }
-        next.timelines.removeAll { $0.firstIndex >= settings.archivedBelow }
-        next.timelines.append(.init(id: id.description, firstIndex: settings.archivedBelow))
-        guard next.timelines.count <= ArchiveSettings.maxTimelines else {
-            throw ArchiveRefusal(
-                .invalid, "the archive consists of \(ArchiveSettings.maxTimelines) timelines, and cannot have more",
-                hint: "Begin again with kingbus-ctl archive set --new. Tools can still read the former timelines.")
-        }
-        return next
-    }
-
     // MARK: - Purge
 
     /// Raises the floor. The leader then deletes the objects in the background.
@@ -273,4 +261,10 @@ package final class ArchiveOperations: Sendable {
         guard let settings = host.snapshot.state.settings.archive, !settings.isTimelineStored, settings.pause == nil else { return }
         try host.storeTimeline(of: try opener.catalog(settings, following: nil, limits: Self.limits), settings, in: term)
     }
+}
+
+extension ArchiveRefusal {
+    fileprivate static let detached = ArchiveRefusal(
+        .paused, "this cluster is a detached copy, which only reads its archive",
+        hint: "To replace the real cluster, restore it without --detached. If you no longer need the copy, stop it and delete its data.")
 }

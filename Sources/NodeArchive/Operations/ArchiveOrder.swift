@@ -1,5 +1,6 @@
 import Archive
 import Common
+import Glibc
 import LogFormat
 import NodeBase
 import ObjectStore
@@ -14,6 +15,10 @@ package struct ArchiveOrder: Sendable {
     package var credentials: StoreCredentials??
     /// The first one encrypts from now on. The cluster keeps its earlier keys.
     package var keys: ArchiveKeys?
+    /// Keys that only decrypt.
+    package var oldKeys: ArchiveKeys?
+    /// The public key of an earlier key that the cluster forgets, whether objects need it or not.
+    package var forgottenKey: String?
     package var intervalMilliseconds: UInt64?
     /// In seconds; `.some(nil)` for no limit.
     package var retainAge: UInt64??
@@ -26,6 +31,8 @@ package struct ArchiveOrder: Sendable {
     package var isNew: Bool = false
     /// Whether the URL may name an endpoint on another machine without TLS.
     package var allowsPlainHTTP: Bool = false
+    /// Whether nothing is written. A new timeline is then refused if it would hide transactions, also with ``isNew``.
+    package var isDryRun: Bool = false
 
     package init(url: StoreURL? = nil) { self.url = url }
 
@@ -41,28 +48,88 @@ package struct ArchiveOrder: Sendable {
                 .invalid, "the endpoint uses http, so others in the network could read and change the archive",
                 hint: "Use https, or add --insecure.")
         }
+        if url?.usesInstanceRole == true, case .some(.some) = credentials {
+            throw ArchiveRefusal(.invalid, "the URL has auth=instance, so no access key would be used", hint: "Give only one of them.")
+        }
+    }
+
+    /// A restore begins with an empty data directory, so its first step would delete an archive in there.
+    func checkIsOutside(_ dataDirectory: String) throws(ArchiveRefusal) {
+        func resolved(_ path: String) -> String {
+            guard let real = realpath(path, nil) else { return path + "/" }
+            defer { free(real) }
+            return String(cString: real) + "/"
+        }
+        guard case .folder(let folder) = url?.place, resolved(folder).hasPrefix(resolved(dataDirectory)) else { return }
+        throw ArchiveRefusal(
+            .invalid, "\(folder) is inside the data directory \(dataDirectory), and would be lost with it",
+            hint: "Use a folder on another disk, which all nodes share.")
     }
 
     /// Sets the URL and the secrets.
     ///
-    /// - Throws: ``NodeError`` if the node does not have the cluster's secret; ``ArchiveRefusal`` if the keys are too many.
-    func applyLogin(to settings: inout ArchiveSettings, _ opener: ArchiveOpener) throws {
+    /// - Parameter unneeded: is called if the keys are too many. It returns those of the single keys that no object of the archive needs.
+    /// - Throws: ``NodeError`` if the node does not have the cluster's secret; ``ArchiveRefusal`` if the keys stay too many.
+    func applyLogin(
+        to settings: inout ArchiveSettings, _ opener: ArchiveOpener, unneeded: ([ArchiveKeys], ArchiveSettings) throws -> [ArchiveKeys]
+    ) throws {
         let sealer = opener.sealer
-        if let url { settings.url = url.description }
-        if let credentials {
-            settings.sealedCredentials =
-                try credentials.map { try sealer.seal(Array($0.profileText.utf8), label: Sealer.archiveCredentialsLabel) } ?? []
-        }
-        guard let keys else { return }
+        try applyAccess(to: &settings, sealer)
+        guard keys != nil || oldKeys != nil || forgottenKey != nil else { return }
         // Keys that no secret opens any more are useless, as in a cluster that was restored without its secret file.
         settings.sealedKeys.removeAll { (try? sealer.open($0, label: Sealer.archiveKeyLabel)) == nil }
-        let older = try opener.keys(of: settings)
-        let all: ArchiveKeys
-        do { all = try keys.keeping(older) } catch {
-            throw ArchiveRefusal(.invalid, "\(error)", hint: "The cluster keeps its earlier keys, because older objects need them.")
+        let stored = try opener.keys(of: settings).separated
+        var all = try allKeys(keeping: stored)
+        if all.count > ArchiveKeys.maxCount {
+            // The present key may be encrypting an object that the store does not show yet.
+            let given = (keys?.separated ?? []) + (oldKeys?.separated ?? [])
+            let candidates = stored.dropFirst().filter { all.contains($0) && !given.contains($0) }
+            let dropped = isNew || candidates.isEmpty ? candidates : try unneeded(candidates, settings)
+            let surplus = dropped.suffix(all.count - ArchiveKeys.maxCount)
+            all.removeAll(where: surplus.contains)
         }
-        let lines = all.keyFile.withBytes { Array($0) }.split(separator: UInt8(ascii: "\n"))
-        settings.sealedKeys = try lines.map { try sealer.seal(Array($0), label: Sealer.archiveKeyLabel) }
+        guard all.count <= ArchiveKeys.maxCount else {
+            throw ArchiveRefusal(
+                .invalid, "an archive can have at most \(ArchiveKeys.maxCount) keys, and its objects would need \(all.count)",
+                hint: "Purge the oldest segments. Or add --forget-key \(stored.last?.recipients.first ?? "KEY"), after which only the "
+                    + "tools can read the objects of this oldest key.")
+        }
+        settings.sealedKeys = try all.map { key in
+            try sealer.seal(key.keyFile.withBytes { Array($0.dropLast()) }, label: Sealer.archiveKeyLabel)
+        }
+    }
+
+    /// The way to log in that was named last is the one in use: it removes the other one.
+    private func applyAccess(to settings: inout ArchiveSettings, _ sealer: Sealer) throws {
+        var former = try? StoreURL(parsing: settings.url)
+        if let url {
+            if url.usesInstanceRole || url.namedLogin != nil && url.namedLogin != former?.namedLogin { settings.sealedCredentials = [] }
+            settings.url = url.description
+        } else if case .some(.some) = credentials, former?.usesInstanceRole == true {
+            former?.usesInstanceRole = false
+            settings.url = former?.description ?? settings.url
+        }
+        guard let credentials else { return }
+        settings.sealedCredentials =
+            try credentials.map { try sealer.seal(Array($0.profileText.utf8), label: Sealer.archiveCredentialsLabel) } ?? []
+    }
+
+    /// The single keys, without repetitions. The first one encrypts, and the last one is the oldest.
+    private func allKeys(keeping stored: [ArchiveKeys]) throws(ArchiveRefusal) -> [ArchiveKeys] {
+        let encrypting = (keys?.separated ?? []) + stored
+        guard !encrypting.isEmpty else {
+            throw ArchiveRefusal(.invalid, "the archive has no key that encrypts", hint: "Give one with --key-file.")
+        }
+        var all: [ArchiveKeys] = (encrypting + (oldKeys?.separated ?? [])).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+        guard let forgottenKey else { return all }
+        guard let place = all.firstIndex(where: { $0.recipients == [forgottenKey] }), place > 0 else {
+            let earlier = all.dropFirst().flatMap(\.recipients).joined(separator: ", ")
+            throw ArchiveRefusal(
+                .invalid, "the key to forget is not an earlier key of the archive",
+                hint: earlier.isEmpty ? "It has only the key that encrypts." : "Name one of these: \(earlier).")
+        }
+        all.remove(at: place)
+        return all
     }
 
     func applyOptions(to settings: inout ArchiveSettings) {

@@ -39,7 +39,9 @@ struct ArchiveAPI: ArchiveBackend {
     func turnArchiveOff() async throws(AdminError) -> ArchiveAnswer { try await changeArchive(.off) { try $0.off() } }
 
     func resumeArchive(_ resumption: ArchiveResumption) async throws(AdminError) -> ArchiveAnswer {
-        try await changeArchive(.resume(resumption)) { try $0.resume(force: resumption.force ?? false) }
+        try await changeArchive(.resume(resumption)) {
+            try $0.resume(force: resumption.force ?? false, isDryRun: resumption.dryRun ?? false)
+        }
     }
 
     func purgeArchive(_ request: ArchivePurgeRequest) async throws(AdminError) -> PurgeAnswer {
@@ -103,11 +105,8 @@ extension ArchiveOrder {
             }
         default: throw .badRequest("credentials need both \"access_key_id\" and \"secret_access_key\"")
         }
-        if let lines = change.keys {
-            do { keys = try ArchiveKeys(keyFile: Array(lines.joined(separator: "\n").utf8)) } catch {
-                throw .badRequest("\"keys\": \(error)")
-            }
-        }
+        (keys, oldKeys) = (try Self.keys(change.keys, field: "keys"), try Self.keys(change.oldKeys, field: "old_keys"))
+        (forgottenKey, isDryRun) = (change.forgetKey, change.dryRun ?? false)
         intervalMilliseconds = change.interval.map { min($0.seconds, .max / 1000) * 1000 }
         retainAge = change.retainAge.map { $0.amount?.seconds }
         retainBytes = change.retainBytes.map { $0.amount?.count }
@@ -118,6 +117,13 @@ extension ArchiveOrder {
         checkRate = change.checkRate?.count
         isNew = change.new ?? false
         allowsPlainHTTP = change.insecure ?? false
+    }
+
+    private static func keys(_ lines: [String]?, field: String) throws(AdminError) -> ArchiveKeys? {
+        guard let lines else { return nil }
+        do { return try ArchiveKeys(keyFile: Array(lines.joined(separator: "\n").utf8)) } catch {
+            throw .badRequest("\"\(field)\": \(error)")
+        }
     }
 }
 

@@ -77,7 +77,10 @@ struct ArchiveOverview {
         return writer.hasCompared ? (.writing, nil) : (.comparing, "the leader compares the store with its log")
     }
 
-    private var pauseReason: String? { settings.pause.map { $0.reason + (writer?.conflict.map { " (\($0))" } ?? "") } }
+    private var pauseReason: String? {
+        guard !settings.isDetached else { return "this cluster is a detached copy, which only reads" }
+        return settings.pause.map { $0.reason + (writer?.conflict.map { " (\($0))" } ?? "") }
+    }
 
     // MARK: - Alerts
 
@@ -86,7 +89,7 @@ struct ArchiveOverview {
     }
 
     private var pauseAlert: AlertAnswer? {
-        guard let pauseReason else { return nil }
+        guard let pauseReason, !settings.isDetached else { return nil }
         return AlertAnswer(
             code: .archivePaused, message: "nothing is written to the archive, and the nodes keep their log: \(pauseReason)",
             hint: "If this cluster continues the history, stop any other one and run kingbus-ctl archive resume. If it is a copy, run "
@@ -94,6 +97,7 @@ struct ArchiveOverview {
     }
 
     private var behindAlert: AlertAnswer? {
+        guard !settings.isDetached else { return nil }
         guard let writer, writer.lagSeconds >= max(Self.behindSeconds, 3 * Double(settings.intervalMilliseconds) / 1000) else { return nil }
         var message = "the archive is \(Self.text(seconds: writer.lagSeconds)) and \(writer.pendingBytes) bytes behind"
         message += ", and the nodes purge nothing that it lacks"
@@ -123,8 +127,9 @@ struct ArchiveOverview {
         return Self.namesByText(failures).map { failure, names in
             AlertAnswer(
                 code: .archiveUnreachable, message: "\(names) cannot use the archive: \(failure)",
-                hint: "Start or mount the store, or correct the settings with kingbus-ctl archive set. If the objects are lost, "
-                    + "kingbus-ctl archive resume --force begins again from the nodes' log.")
+                hint: "Start or mount the store, or correct the settings with kingbus-ctl archive set."
+                    + (settings.isDetached
+                        ? "" : " If the objects are lost, kingbus-ctl archive resume --force begins again from the nodes' log."))
         }
     }
 
@@ -143,7 +148,7 @@ struct ArchiveOverview {
         Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
             AlertAnswer(
                 code: .archiveDamaged, message: "\(names) cannot read a part of the archive: \(damage)",
-                hint: "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --key-file. Readers cannot pass "
+                hint: "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --old-key-file. Readers cannot pass "
                     + "it. The leader uploads it again if the nodes have it.")
         }
     }

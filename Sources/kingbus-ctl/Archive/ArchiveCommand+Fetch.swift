@@ -13,7 +13,7 @@ extension ArchiveCommand {
             discussion: """
                 Each file is a whole segment, so the first and the last one can also have transactions outside of the times. The pieces after \
                 the last closed segment become one more file. All bytes are checked. If you name the same folder again, only new and longer \
-                files are downloaded. mysqlbinlog and binlog-inspect read the files.
+                files are downloaded, and files of another timeline are refused. mysqlbinlog and binlog-inspect read the files.
 
                 EXAMPLES
                   kingbus-ctl archive fetch s3://logs/shop ./binlogs --since -2h --key-file archive.key
@@ -77,11 +77,14 @@ extension ArchiveCommand {
             do { filter = try times() } catch { throw ClusterError(.usage, error.message) }
             var files: [FetchedFile] = []
             do throws(ToolError) {
-                let input = try ArchiveInput(url, try access.store(at: url), selecting: filter, margin: 0) { _ in }
+                let input = try ArchiveInput(url, try access.store(at: url), selecting: filter, margin: 0) {
+                    LogLevel.warning.logLine($0, tool: "kingbus-ctl", threshold: connection.logLevel)
+                }
                 var series = ArchiveSeries(of: input, readsToEnd: false)
                 try prepareFolder()
+                try checkFolder(isOf: input)
                 while let part = try series.next(), !part.followsGap {
-                    let file = try fetch(part.segment, to: "\(folder)/\(part.fileName)")
+                    let file = try fetch(part, to: "\(folder)/\(part.fileName)")
                     files.append(file)
                     guard connection.output == .table else { continue }
                     Terminal.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", already there")\n".utf8))
@@ -103,11 +106,44 @@ extension ArchiveCommand {
             }
         }
 
-        private func fetch(_ segment: Segment, to path: String) throws(ToolError) -> FetchedFile {
+        private static func foreign(_ path: String) -> ToolError {
+            ToolError(.failure, file: path, "the file exists, and is not from this timeline of this archive", hint: "name another folder")
+        }
+
+        /// Readers would take the files of two timelines for one log.
+        private func checkFolder(isOf input: ArchiveInput) throws(ToolError) {
+            let names: [String]
+            do throws(LogError) { names = try RealFileSystem().list(folder) } catch { throw ToolError(error) }
+            for path in names.filter({ $0.hasSuffix(".binlog") }).sorted().map({ "\(folder)/\($0)" }) {
+                if let start = StoredLog.startState(ofSegment: path), try input.contradicts(start) { throw Self.foreign(path) }
+            }
+        }
+
+        /// The size of a file, if the segment begins with its entries. Two timelines may part inside a segment.
+        private func size(of path: String, ifItBegins part: ArchivedPart) throws(LogError) -> UInt64? {
+            let segment = part.segment
+            guard StoredLog.startState(ofSegment: path)?.chain == segment.startState.chain,
+                let local = try? Segment.reading(RealFileSystem().open(path, .read), firstIndex: segment.firstIndex, contents: nil),
+                local.byteCount <= segment.byteCount
+            else { return nil }
+            var reader = SegmentReader(segment: local)
+            var last: EntryHeader?
+            // The rest of a file that was cut is replaced.
+            while let header = try? reader.nextEntry(through: .max) { last = header }
+            guard let last, last.chain != part.end?.chain else { return local.byteCount }
+            var archived = SegmentReader(segment: segment)
+            while let header = try archived.nextEntry(through: last.index) {
+                if header.index == last.index { return header.chain == last.chain ? local.byteCount : nil }
+            }
+            return nil
+        }
+
+        private func fetch(_ part: ArchivedPart, to path: String) throws(ToolError) -> FetchedFile {
+            let segment = part.segment
             if FileState(path) != nil {
-                guard StoredLog.startState(ofSegment: path)?.chain == segment.startState.chain,
-                    let byteCount = try? RealFileSystem().open(path, .read).size(), byteCount <= segment.byteCount
-                else { throw ToolError(.failure, file: path, "the file exists, and is not from this archive", hint: "name another folder") }
+                let byteCount: UInt64?
+                do { byteCount = try size(of: path, ifItBegins: part) } catch { throw ToolError(error) }
+                guard let byteCount else { throw Self.foreign(path) }
                 if byteCount == segment.byteCount { return FetchedFile(path: path, bytes: byteCount, downloaded: false) }
             }
             var output = try OutputFile(path: path, mode: 0o640)

@@ -97,7 +97,7 @@ private struct ListedTimeline: Encodable {
     }
 
     var id: String
-    var clusterID: String
+    var clusterID: String?
     /// The timeline before it.
     var continues: String?
     var earliest: String?
@@ -117,11 +117,13 @@ private struct ListedTimeline: Encodable {
     }
 
     init(_ id: TimelineID, in store: ArchiveStore, keepsSegments: Bool) throws(ArchiveError) {
-        let timeline = try store.timeline(id)
+        var timeline: Timeline?
+        // Without its description and without a key, only the names are known.
+        do { timeline = try store.readOrRebuild(id) } catch { if error.code == .newerFormat || !error.isDamage { throw error } }
         let (pieces, closed) = (try store.list(PieceName.self, in: id), try store.list(SegmentName.self, in: id))
         self.id = "\(id)"
-        clusterID = "\(timeline.clusterID)"
-        continues = timeline.ancestors.last.map { "\($0.id)" }
+        clusterID = timeline.map { "\($0.clusterID)" }
+        continues = timeline?.ancestors.last.map { "\($0.id)" }
         earliest = closed.compactMap(\.name.seconds?.lowerBound).min().map(Wording.time)
         latest = closed.compactMap(\.name.seconds?.upperBound).max().map(Wording.time)
         (segmentCount, pieceCount) = (closed.count, pieces.count)

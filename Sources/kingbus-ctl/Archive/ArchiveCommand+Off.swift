@@ -8,7 +8,8 @@ extension ArchiveCommand {
             abstract: "Stops writing and reading the archive. No object is deleted.",
             discussion: """
                 The cluster forgets the archive's address, credentials and keys. Replicas can then get only what the nodes have, and the \
-                nodes purge their logs by the retention settings alone. The tools can still read the objects.
+                nodes purge their logs by the retention settings alone, also what is not archived yet. The tools can still read the \
+                objects. A detached copy refuses.
                 """
         )
 
@@ -20,6 +21,9 @@ extension ArchiveCommand {
             let change =
                 "Stops using \(archive.url ?? "the archive"); replicas can then no longer get what only the archive has"
                 + (archive.keys > 0 ? ", and the cluster forgets the keys that decrypt it" : "")
+                + (archive.state == .off || archive.pendingBytes == 0
+                    ? ""
+                    : ". The nodes may purge at once what is not archived yet\(archive.pendingBytes.map { ": \(Wording.bytes($0))" } ?? "")")
             guard try confirmation.allows(change, connection.output) else { return .success }
             return try printArchive(try await client.changeArchive(.off))
         }
@@ -31,7 +35,7 @@ extension ArchiveCommand {
             discussion: """
                 A cluster pauses if it was recovered, or if it finds objects of another cluster. Run this command only for the cluster \
                 that continues the history, never for a copy that you made for a test. The command first watches for three intervals \
-                whether another cluster writes to the archive.
+                whether another cluster writes to the archive. It refuses if the archive has transactions that the cluster lacks.
 
                 EXAMPLES
                   kingbus-ctl archive resume
@@ -44,15 +48,17 @@ extension ArchiveCommand {
 
         @Flag(
             help:
-                "Resume even if another cluster writes to the archive. If the archive is gone, begin again from the nodes' log. Asks first."
+                "Resume even if another cluster writes to the archive, or it has transactions that this one lacks. If the archive is gone, begin again from the nodes' log. Asks first."
         )
         var force = false
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             if force || confirmation.dryRun {
+                let hidden = try await hiddenTransactions(.resume(ArchiveResumption(force: force, dryRun: true)), client, confirmation)
                 let change =
                     "Begins a new timeline of the archive"
                     + (force ? "; another cluster that writes there pauses, and segments that the store lacks now are forgotten" : "")
+                    + (hidden.map { "; \($0)" } ?? "")
                 guard try confirmation.allows(change, connection.output) else { return .success }
             }
             return try printArchive(try await client.changeArchive(.resume(ArchiveResumption(force: force))))

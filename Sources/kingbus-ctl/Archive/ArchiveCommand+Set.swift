@@ -9,8 +9,9 @@ extension ArchiveCommand {
         static let configuration = CommandConfiguration(
             abstract: "Begins an archive, or changes its settings.",
             discussion: """
-                The leader first writes, lists, reads and deletes a test object. It then uploads the whole log, and from then on new \
-                transactions after each interval. The nodes purge only what is archived. Settings that you leave out stay as they are.
+                The leader first writes, lists, reads and deletes test objects; a paused cluster only reads. It then uploads the whole \
+                log, and from then on new transactions after each interval. The nodes purge only what is archived. Settings that you leave \
+                out stay as they are. After archive off, the same URL continues the archive if the nodes still have all later segments.
 
                 A folder must be the same mount on all nodes. For S3 the URL can have the parameters region, endpoint, style, ca, profile, \
                 auth and storage-class. Without --credentials-file, each node uses the credentials of its own environment.
@@ -44,6 +45,12 @@ extension ArchiveCommand {
             completion: .file())
         var keyFile: String?
 
+        @Option(help: ArgumentHelp("A file of age-keygen with earlier keys, which only decrypt.", valueName: "file"), completion: .file())
+        var oldKeyFile: String?
+
+        @Option(help: ArgumentHelp("Forget an earlier key, even if objects need it. Asks first.", valueName: "public-key"))
+        var forgetKey: String?
+
         @Option(
             help: ArgumentHelp("Upload new transactions this often. (default: 5s)", valueName: "time"), transform: AgeAmount.init(typed:))
         var interval: AgeAmount?
@@ -54,9 +61,20 @@ extension ArchiveCommand {
         var retainBytes: Limit<ByteAmount>?
 
         @Option(
-            help: ArgumentHelp("Delete from the archive what arrived longer ago than this, as 730d; or none.", valueName: "time"),
-            transform: { try Limit(typed: $0, amount: AgeAmount.init(typed:)) })
-        var retainAge: Limit<AgeAmount>?
+            help: ArgumentHelp("Delete from the archive what arrived longer ago than this, as 730d or 2y; or none.", valueName: "time"),
+            transform: TypedAge.init)
+        var retainAge: TypedAge?
+
+        struct TypedAge {
+            let limit: Limit<AgeAmount>
+            /// Whether it is written like `6m`, which a person may take for months.
+            let mayMeanMonths: Bool
+
+            init(_ text: String) throws {
+                limit = try Limit(typed: text, amount: AgeAmount.init(typed:))
+                mayMeanMonths = text.wholeMatch(of: /\s*[0-9]+\s*m\s*/) != nil
+            }
+        }
 
         @Option(
             help: ArgumentHelp(
@@ -72,7 +90,7 @@ extension ArchiveCommand {
                 valueName: "action"))
         var whenFull: WhenFull?
 
-        @Flag(help: "Begin again from the nodes' log, although the URL does not have the cluster's archive.")
+        @Flag(help: "Begin again from the nodes' log, although replicas then no longer get what only the former archive has.")
         var new = false
 
         @Flag(help: "Allow an endpoint on another machine without TLS.")
@@ -90,7 +108,7 @@ extension ArchiveCommand {
             var change = ArchiveChange(url: url)
             change.interval = interval
             change.retainBytes = retainBytes
-            change.retainAge = retainAge
+            change.retainAge = retainAge?.limit
             change.checkRate = checkRate
             change.whenFull = whenFull.map { ArchiveAnswer.WhenFull(rawValue: $0.rawValue) }
             change.new = new ? true : nil
@@ -102,9 +120,14 @@ extension ArchiveCommand {
                 do throws(StoreError) { change.url = try url.map(StoreURL.init(parsing:))?.completed(by: credentials).description } catch {
                     throw ClusterError(.failure, error.message)
                 }
+                if credentials.sessionToken != nil {
+                    warn(
+                        "the key has a session token, so it is temporary: the archive stops when it expires. Only credentials that the nodes "
+                            + "find themselves are renewed; --no-credentials lets them do that")
+                }
             }
-            change.keys = try keys()
-            guard try await isAllowed(client) else { return .success }
+            (change.keys, change.oldKeys, change.forgetKey) = (try keys(in: keyFile), try keys(in: oldKeyFile), forgetKey)
+            guard try await isAllowed(change, client) else { return .success }
             return try printArchive(try await client.changeArchive(.set(change)))
         }
 
@@ -119,22 +142,39 @@ extension ArchiveCommand {
             }
         }
 
-        /// The lines of the key file that have keys.
-        private func keys() throws(ClusterError) -> [String]? {
+        /// The lines of a key file that have keys.
+        private func keys(in keyFile: String?) throws(ClusterError) -> [String]? {
             guard let keyFile else { return nil }
             let keys: ArchiveKeys
             do { keys = try ArchiveKeys(file: keyFile) } catch { throw ClusterError(.failure, "\(error)") }
             return keys.keyFile.withBytes { String(decoding: $0, as: UTF8.self) }.split(separator: "\n").map(String.init)
         }
 
-        /// Asks first if the cluster forgets archived segments, or if the new limits delete something at once.
-        private func isAllowed(_ client: AdminClient) async throws(ClusterError) -> Bool {
-            if new, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 0 {
-                let change = "Begins the archive again; replicas can then no longer get what only the former one has"
-                return try confirmation.allows(change, connection.output)
+        /// Asks first if the cluster forgets archived segments or a key, or if the new limits delete something at once or may be a mistake.
+        private func isAllowed(_ change: ArchiveChange, _ client: AdminClient) async throws(ClusterError) -> Bool {
+            var losses = [try await lossByBeginning(change, client), try await lossByLimits(client)].compactMap(\.self)
+            if let forgetKey { losses.append("Forgets the key \(forgetKey); replicas can then no longer get what it has encrypted") }
+            if let retainAge, retainAge.mayMeanMonths, let seconds = retainAge.limit.amount?.seconds {
+                losses.append("Keeps the archive for only \(seconds / 60) minutes; m does not mean months")
             }
+            guard !losses.isEmpty || confirmation.dryRun else { return true }
+            let unchecked = url != nil || credentialsFile != nil || noCredentials ? ". A dry run does not try the store" : ""
+            let harmless = "Changes the archive's settings; nothing exceeds its limits now\(unchecked)"
+            return try confirmation.allows(losses.isEmpty ? harmless : losses.joined(separator: ". "), connection.output)
+        }
+
+        private func lossByBeginning(_ change: ArchiveChange, _ client: AdminClient) async throws(ClusterError) -> String? {
+            guard new else { return nil }
+            var trial = change
+            trial.dryRun = true
+            if let hidden = try await hiddenTransactions(.set(trial), client, confirmation) { return "Begins the archive again; \(hidden)" }
+            guard try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 0 else { return nil }
+            return "Begins the archive again; replicas can then no longer get what only the former one has"
+        }
+
+        private func lossByLimits(_ client: AdminClient) async throws(ClusterError) -> String? {
             let bytes = retainBytes?.amount.map { ArchivePurgeRequest(keepBytes: $0, dryRun: true) }
-            let age = retainAge?.amount.map { ArchivePurgeRequest(keepAge: $0, dryRun: true) }
+            let age = retainAge?.limit.amount.map { ArchivePurgeRequest(keepAge: $0, dryRun: true) }
             let requests = [bytes, age].compactMap(\.self)
             var most: PurgeAnswer?
             if !requests.isEmpty, !new, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 1 {
@@ -143,11 +183,27 @@ extension ArchiveCommand {
                     if plan.segments > most?.segments ?? 0 { most = plan }
                 }
             }
-            guard most != nil || confirmation.dryRun else { return true }
-            let change = most.map { "Deletes \($0.summary) from the archive now, and more as it grows" }
-            let unchecked = url != nil || credentialsFile != nil || noCredentials ? ". A dry run does not try the store" : ""
-            return try confirmation.allows(
-                change ?? "Changes the archive's settings; nothing exceeds its limits now\(unchecked)", connection.output)
+            return most.map { "Deletes \($0.summary) from the archive now, and more as it grows" }
+        }
+    }
+}
+
+extension CtlCommand {
+    /// What a new timeline would hide, as a phrase; nil for nothing. With `--yes` no question shows it, so it is printed as a warning.
+    ///
+    /// - Parameter trial: a dry run.
+    func hiddenTransactions(
+        _ trial: ArchiveRequest, _ client: AdminClient, _ confirmation: Confirmation
+    ) async throws(ClusterError) -> String? {
+        do throws(ClusterError) {
+            _ = try await client.changeArchive(trial)
+            return nil
+        } catch {
+            // A leader of release 0.5.0 does not know dry runs. The real request reports any other mistake again.
+            guard error.reason != "bad_request" else { return nil }
+            guard error.reason == "archive_incomplete" else { throw error }
+            if confirmation.yes, !confirmation.dryRun { warn(error.message) }
+            return error.message
         }
     }
 }

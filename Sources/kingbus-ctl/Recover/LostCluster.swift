@@ -9,6 +9,9 @@ import ObjectStore
 
 /// A cluster as the end of its archive shows it.
 struct LostCluster: Sendable {
+    /// If the listing is as recorded, only so many of the last segments are opened. An archive of years would delay the restore for hours.
+    private static let openedSegments = 100
+
     let timeline: TimelineID
     /// The state after the last entry that can be restored.
     let state: LogState
@@ -16,76 +19,106 @@ struct LostCluster: Sendable {
     let lastCommit: UInt64?
     /// What is missing, if the archive has later pieces that cannot be reached.
     let hole: ArchiveError?
-    /// The archive as its objects show it.
-    private let found: ArchiveSettings
+    /// Whether pieces after ``hole`` begin a segment, so that a restore could begin with them.
+    let hasLaterSegment: Bool
+    /// The segments before the restored ones that cannot be read.
+    let earlierHoles: [ArchiveHole]
+    /// What other timelines have, and this one lacks.
+    let hidden: [HiddenTransactions]
+    /// The archive as the new cluster takes it over.
+    let found: ArchiveSettings
     /// The last closed segment, and the pieces after it.
     private let segments: [Segment]
 
     /// Lists the archive, and reads its last segment.
-    init(in store: ArchiveStore) throws(ToolError) {
+    ///
+    /// - Parameter isAfterHole: whether to begin with the last pieces, whatever is before them.
+    init(in store: ArchiveStore, isAfterHole: Bool) throws(ToolError) {
         let catalog = ArchiveCatalog(store, timeline: try store.timelineOfURL())
         let end: OpenEnd
-        do { end = try catalog.openEnd() } catch { throw ToolError(error) }
+        do throws(ArchiveError) {
+            end = if isAfterHole, let end = try catalog.openEndAfterHole() { end } else { try catalog.openEnd() }
+        } catch { throw Self.withHint(ToolError(error), isDamage: error.code == .damaged) }
         (timeline, hole) = (catalog.timeline.id, end.hole)
+        let later = end.hole == nil ? nil : (try? catalog.openEndAfterHole())?.knownState
+        hasLaterSegment = later?.index ?? 0 > end.knownState?.index ?? 0
         segments = [end.lastSegment?.segment].compactMap(\.self) + end.tails.map(\.segment)
         guard let last = segments.last else {
-            throw end.hole.map(ToolError.init)
+            var error =
+                end.hole.map(ToolError.init)
                 ?? ToolError(.failure, file: store.location(of: "\(timeline)"), "the timeline has no entries yet")
-        }
-        var latest: UInt64?
-        do throws(ToolError) { (state, latest) = try last.readChecked { _ in } } catch {
-            var error = error
-            if error.code == .damaged, error.hint == nil, !end.tails.isEmpty {
-                error.hint = "to restore what is before a damaged piece, move the piece out of the archive"
+            if hasLaterSegment {
+                error.hint = "to restore the pieces after the hole, add --after-hole"
+            } else if let other = (try? end.hiddenTransactions())?.last {
+                error.hint = "the archive has \(other); add timeline=\(other.timeline) to the URL"
             }
             throw error
         }
+        var latest: UInt64?
+        do throws(ToolError) {
+            (state, latest) = try last.readChecked { _ in }
+            // The restore would fail at their damage, but only after the question.
+            for segment in segments.dropLast().reversed() {
+                let time = try segment.readChecked { _ in }.latest
+                latest = latest ?? time
+            }
+        } catch { throw Self.withHint(error, isDamage: error.code == .damaged) }
         guard (end.tails.last?.file.pieces.last?.chain ?? end.lastSegment?.name.chain) == ShortChain(state.chain) else {
             throw ToolError(.damaged, file: last.path, "the last entry is not the one that the object's name says")
         }
-        for tail in end.tails.dropLast().reversed() where latest == nil { latest = try tail.segment.readChecked { _ in }.latest }
-        var lastNamed: UInt64?
-        do throws(ArchiveError) { (found, lastNamed) = try Self.settings(of: end, segments, purgeFloor: state.purgeFloor) } catch {
-            throw ToolError(error)
-        }
-        lastCommit = (latest ?? end.lastSegment?.trailer.index?.times?.upperBound).map { $0 / 1_000_000 } ?? lastNamed
-    }
-
-    /// - Returns: also the highest time in the last name that has one.
-    private static func settings(of end: OpenEnd, _ segments: [Segment], purgeFloor: UInt64) throws(ArchiveError) -> (
-        ArchiveSettings, UInt64?
-    ) {
-        let catalog = end.catalog
         // The last closed segment may never have been read back, and the new cluster may append to it. So it is archived again, unless the
         // old cluster had recorded it: it was purged then, or is in an earlier timeline.
-        let recordedBelow = min(max(purgeFloor, catalog.timeline.firstIndex), segments[segments.count - 1].firstIndex)
-        let next = segments.first { $0.firstIndex >= recordedBelow } ?? segments[0]
-        var url = catalog.archive.store.url
-        url.timeline = nil
-        let timelines = catalog.lineage.map { ArchiveSettings.Timeline(id: "\($0.id)", firstIndex: min($0.firstIndex, next.firstIndex)) }
-        var settings = ArchiveSettings(url: "\(url)", timeline: timelines[0], purged: next.startState.executed)
-        (settings.timelines, settings.floor, settings.archivedBelow) = (timelines, next.firstIndex, next.firstIndex)
-        var (counted, latest): (UInt64, UInt64?) = (0, nil)
-        try catalog.forEach { object in
-            latest = object.name.seconds?.upperBound ?? latest
-            let index = object.name.firstIndex
-            guard index < next.firstIndex, index > counted else { return true }
-            (settings.floor, counted) = (min(settings.floor, index), index)
-            settings.segmentCount += 1
-            settings.byteCount &+= object.byteCount
-            return true
-        }
-        if settings.hasSegments {
-            // The oldest object may need a key or a storage class that nothing else needs.
-            let known = segments[segments.count - 1].startState.settings.archive.flatMap { $0.floor == settings.floor ? $0.purged : nil }
-            settings.purged = if let known { known } else { try catalog.segment(beginningWith: settings.floor).segment.startState.executed }
-        }
-        return (settings, latest)
+        let recordedBelow = min(max(state.purgeFloor, catalog.timeline.firstIndex), last.firstIndex)
+        let next = (segments.first { $0.firstIndex >= recordedBelow } ?? last).startState
+        do throws(ArchiveError) {
+            let taken = try end.catalog.takeOver(before: next, endingWith: state)
+            found = taken.settings
+            lastCommit = latest.map { $0 / 1_000_000 } ?? taken.lastNamedTime
+            earlierHoles = try Self.holes(in: taken, store, before: next)
+            hidden = try end.hiddenTransactions(earlier: found.purged)
+        } catch { throw ToolError(error) }
     }
 
+    private static func withHint(_ error: ToolError, isDamage: Bool) -> ToolError {
+        var error = error
+        guard isDamage, error.hint == nil else { return error }
+        error.hint =
+            "to restore what is before the damaged object, move it out of the archive"
+            + (error.file.contains("/segments/") ? "; to restore the pieces after it, and leave a hole, add --after-hole" : "")
+        return error
+    }
+
+    private static func holes(in found: FoundArchive, _ store: ArchiveStore, before next: LogState) throws(ArchiveError) -> [ArchiveHole] {
+        guard found.settings.hasSegments else { return [] }
+        var catalog = try ArchiveCatalog(store, settings: found.settings)
+        catalog.following = next
+        var floor = (index: found.settings.floor, executed: found.settings.purged)
+        if found.isAsRecorded, found.settings.segmentCount > openedSegments {
+            var (skipped, first) = (found.settings.segmentCount - UInt64(openedSegments), floor.index)
+            try catalog.forEach { object in
+                first = object.name.firstIndex
+                skipped -= 1
+                return skipped > 0
+            }
+            // If this one cannot be read, all are opened.
+            if let segment = try? catalog.segment(beginningWith: first) { floor = (segment.end.index + 1, segment.end.executed) }
+        }
+        return try catalog.walk(from: floor).holes
+    }
+
+    /// The transactions of the segments that are missing or damaged. Others may only need another key, or a restore from their storage class.
+    var missing: GTIDSet {
+        earlierHoles.filter { !$0.isCold && [.missing, .damaged].contains($0.cause.code) }.compactMap(\.gtids).reduce(GTIDSet()) {
+            $0.union($1)
+        }
+    }
+
+    /// The transactions that were archived and are not missing, with those before the archive's first segment.
+    var transactions: GTIDSet { state.executed.subtracting(state.lost).subtracting(missing) }
+
     /// The settings that the new cluster gets.
-    func settings(isDetached: Bool) -> RestoredSettings {
-        RestoredSettings(state.settings, archive: found, isDetached: isDetached, at: UInt64(time(nil)))
+    func settings(isDetached: Bool, login: RestoredLogin) -> RestoredSettings {
+        RestoredSettings(state.settings, archive: found, isDetached: isDetached, sealedCredentials: login.sealed, at: UInt64(time(nil)))
     }
 
     /// Makes the data directory of the new cluster's only member.

@@ -4,6 +4,7 @@ import ClusterAPI
 import Common
 import LogFormat
 import LogStore
+import ObjectStore
 import Terminal
 
 struct RecoverCommand: AsyncParsableCommand, Sendable {
@@ -44,8 +45,20 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     @Option(help: ArgumentHelp("With --from-archive: the --name of the new node.", valueName: "name"))
     var name: String?
 
-    @Flag(help: "With --from-archive: make a copy that only serves the log. It has no upstream and no registered servers.")
+    @Flag(
+        help:
+            "With --from-archive: make a copy that only serves the log. It has no upstream and no registered servers, and never writes to the archive."
+    )
     var detached = false
+
+    @Flag(help: "With --from-archive: if the last closed segment is missing or damaged, restore the pieces after it, and leave a hole.")
+    var afterHole = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --from-archive: the --secret-file of the new node. It encrypts the key of --credentials-file. (default: DATADIR/secret)",
+            valueName: "file"), completion: .file())
+    var secretFile: String?
 
     @OptionGroup var access: ArchiveOptions
 
@@ -55,8 +68,9 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     func validate() throws {
         guard let fromArchive else {
             guard forceNewCluster else { throw ValidationError("Add --force-new-cluster, or --from-archive URL if no node is left") }
-            guard name == nil, !detached, !access.isGiven else {
-                throw ValidationError("--name, --detached, --credentials-file, --key-file and --insecure need --from-archive")
+            guard name == nil, !detached, !afterHole, secretFile == nil, !access.isGiven else {
+                throw ValidationError(
+                    "--name, --detached, --after-hole, --secret-file, --credentials-file, --key-file and --insecure need --from-archive")
             }
             return
         }
@@ -100,12 +114,19 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
         let directory = directory.count > 1 && directory.hasSuffix("/") ? String(directory.dropLast()) : directory
         if !confirmation.dryRun { try RemainingNode.checkIsFree(directory) }
         do throws(LogError) { try Log.checkCanRestore(in: directory) } catch { throw ClusterError(error) }
-        let cluster = try await blocking { () throws(ClusterError) in
-            do throws(ToolError) { return try LostCluster(in: try access.store(at: url)) } catch { throw ClusterError(error) }
+        let (cluster, credentials) = try await blocking { () throws(ClusterError) in
+            do throws(ToolError) {
+                let (store, credentials) = try access.login(at: url)
+                return (try LostCluster(in: store, isAfterHole: afterHole), credentials)
+            } catch { throw ClusterError(error) }
         }
-        let restored = cluster.settings(isDetached: detached)
+        let secret = secretFile ?? "\(directory)/secret"
+        let login = try RestoredLogin(
+            credentials, at: cluster.found.url, archived: cluster.state.settings.archive, isDetached: detached,
+            secretFile: secretFile != nil || FileState(secret) != nil ? secret : nil)
+        let restored = cluster.settings(isDetached: detached, login: login)
         let report = RestoreReport(
-            cluster: cluster, restored: restored, name: name, directory: directory,
+            cluster: cluster, restored: restored, login: login, name: name, directory: directory, secretFile: secretFile,
             answering: detached ? [] : await RemainingNode.answering(of: cluster.state.membership.members), hasKeys: access.keyFile != nil)
         let isTable = connection.output == .table
         if isTable { Terminal.write(Array((report.text + "\n").utf8)) }

@@ -125,7 +125,8 @@ struct RemainingNode {
     var nextSteps: String {
         Wording.paragraph(
             "\(name) is the only member of a new cluster. Start kingbus-node with this data directory, and add nodes with empty ones. Never "
-                + "start the former members with their old data." + (state.settings.archive == nil ? "" : " " + Self.archiveAdvice))
+                + "start the former members with their old data."
+                + (state.settings.archive?.isDetached != false ? "" : " " + Self.archiveAdvice))
     }
 
     /// The node as `--output json` prints it.

@@ -7,8 +7,11 @@ import Terminal
 struct RestoreReport {
     let cluster: LostCluster
     let restored: RestoredSettings
+    let login: RestoredLogin
     let name: String
     let directory: String
+    /// The option `--secret-file`.
+    let secretFile: String?
     /// The names of the old members at whose addresses something answers.
     let answering: Set<String>
     /// Whether the archive was read with keys.
@@ -21,20 +24,36 @@ struct RestoreReport {
         var table = Table(["timeline", "\(cluster.timeline)"])
         table.add(["last commit", cluster.lastCommit.map(Wording.time) ?? Wording.absent])
         table.add(["last entry", "\(state.index) of term \(state.term)"])
-        table.add(["transactions", Wording.set("\(state.executed)")])
+        table.add(["transactions", Wording.set("\(cluster.transactions)")])
+        let purged = cluster.found.purged.subtracting(state.lost)
+        for (label, set) in [("purged", purged), ("missing", cluster.missing), ("skipped", state.lost)] where !set.isEmpty {
+            table.add([label, "\(set)"])
+        }
         if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
         table.add(["old members", state.membership.members.map(\.name).joined(separator: ", ")])
         table.add(["upstream", state.settings.upstream.urls.isEmpty ? "none" : state.settings.upstream.urls.joined(separator: " ")])
+        let whole = "The archive has all of these transactions\(purged.isEmpty ? "" : " but the purged ones"). "
         let explanation =
             restored.isDetached
             ? "The copy gets no upstream and no registered servers. It serves these transactions, and never writes to the archive."
-            : "The archive has all of these transactions. Kingbus reads later ones from the upstream, if that still has them."
+            : (cluster.earlierHoles.isEmpty ? whole : "") + "Kingbus reads later transactions from the upstream, if that still has them."
         return table.text + ([explanation] + warnings.map { "Warning: " + $0 }).map { "\n" + Wording.paragraph($0) }.joined()
     }
 
     var warnings: [String] {
         var warnings: [String] = []
-        if let hole = cluster.hole { warnings.append("\(hole). The restore ends before this hole.") }
+        for hole in cluster.earlierHoles {
+            let gtids = hole.gtids.map { $0.isEmpty ? "" : " with \($0)" } ?? ""
+            warnings.append("the archive has a hole\(gtids), which no reader can pass: \(hole.cause).")
+        }
+        if let hole = cluster.hole {
+            let later = cluster.hasLaterSegment ? " --after-hole restores the later pieces instead." : ""
+            warnings.append("\(hole). The restore ends before this hole.\(later)")
+        }
+        warnings += cluster.hidden.map { "this timeline lacks \($0). To restore that one, add timeline=\($0.timeline) to the URL." }
+        if login.isTemporary {
+            warnings.append("the access key has a session token, so it is temporary. Replace it with kingbus-ctl archive set.")
+        }
         if !answering.isEmpty {
             warnings.append(
                 "something answers at the addresses of \(answering.sorted().joined(separator: ", ")). If the old cluster still runs, use "
@@ -53,12 +72,13 @@ struct RestoreReport {
 
     var nextSteps: [String] {
         var steps: [String] = []
-        if FileState("\(directory)/secret") == nil {
+        if secretFile == nil, FileState("\(directory)/secret") == nil {
             steps.append(
                 "Copy the old secret file to \(directory)/secret, or name it with --secret-file. If it is lost, make a new one with "
                     + "(umask 077; openssl rand -hex 32 > \(directory)/secret).")
         }
         steps.append("Start the node: kingbus-node --name \(name) --data-dir \(directory), with your other options.")
+        if let step = login.nextStep { steps.append(step) }
         if case let commands = secretCommands, !commands.isEmpty {
             steps.append((["Only if the secret is new, set these again:"] + commands).joined(separator: "\n"))
         }
@@ -66,7 +86,7 @@ struct RestoreReport {
             steps.append("The archive ends before the cluster got its key: kingbus-ctl archive set --key-file FILE.")
         }
         guard !restored.isDetached else {
-            return steps + ["Read from it, for example with kingbus-ctl pitr. Never run archive resume on this copy."]
+            return steps + ["Read from it, for example with kingbus-ctl pitr."]
         }
         if let primary = settings.failover.primary {
             let check =
@@ -86,7 +106,7 @@ struct RestoreReport {
     /// The commands that set everything that is encrypted with the secret.
     private var secretCommands: [String] {
         let archive = [
-            settings.archive?.sealedCredentials.isEmpty == false ? " --credentials-file FILE" : "",
+            login.sealed == nil && settings.archive?.sealedCredentials.isEmpty == false ? " --credentials-file FILE" : "",
             settings.archive?.sealedKeys.isEmpty == false ? " --key-file FILE" : "",
         ].joined()
         let upstream = settings.upstream.sealedPassword.isEmpty || settings.failover.primary != nil ? [] : settings.upstream.urls
@@ -116,6 +136,9 @@ struct RestoreReport {
         var lastTerm: UInt64
         var lastIndex: UInt64
         var gtidSet: String
+        var purgedGTIDSet: String
+        var missingGTIDSet: String
+        var skippedGTIDSet: String
         var incompleteGTID: String?
         var hole: String?
         var detached: Bool
@@ -129,6 +152,9 @@ struct RestoreReport {
             case lastTerm = "last_term"
             case lastIndex = "last_index"
             case gtidSet = "gtid_set"
+            case purgedGTIDSet = "purged_gtid_set"
+            case missingGTIDSet = "missing_gtid_set"
+            case skippedGTIDSet = "skipped_gtid_set"
             case incompleteGTID = "incomplete_gtid"
             case nextSteps = "next_steps"
         }
@@ -138,7 +164,9 @@ struct RestoreReport {
         let state = cluster.state
         return Result(
             node: name, timeline: "\(cluster.timeline)", lastCommit: cluster.lastCommit.map(Wording.time), lastTerm: state.term,
-            lastIndex: state.index, gtidSet: "\(state.executed)", incompleteGTID: state.openRun?.gtid.map { "\($0)" },
-            hole: cluster.hole?.description, detached: restored.isDetached, warnings: warnings, nextSteps: nextSteps, done: isDone)
+            lastIndex: state.index, gtidSet: "\(cluster.transactions)", purgedGTIDSet: "\(cluster.found.purged.subtracting(state.lost))",
+            missingGTIDSet: "\(cluster.missing)", skippedGTIDSet: "\(state.lost)", incompleteGTID: state.openRun?.gtid.map { "\($0)" },
+            hole: (cluster.hole ?? cluster.earlierHoles.first?.cause)?.description, detached: restored.isDetached, warnings: warnings,
+            nextSteps: nextSteps, done: isDone)
     }
 }

@@ -18,17 +18,19 @@ struct RestoredSettings {
     /// - Parameters:
     ///   - archived: the settings at the end of the archive.
     ///   - found: the archive as its objects show it. The options and secrets of `archived` are kept.
+    ///   - sealedCredentials: replace those of `archived`; nil keeps them.
     ///   - now: seconds since 1970.
-    init(_ archived: ClusterSettings, archive found: ArchiveSettings, isDetached: Bool, at now: UInt64) {
+    init(_ archived: ClusterSettings, archive found: ArchiveSettings, isDetached: Bool, sealedCredentials: [UInt8]? = nil, at now: UInt64) {
         settings = archived
         self.isDetached = isDetached
         droppedHooks = archived.history.awaitingHook
         // The archive may end before the entry that raised the level. The only member runs this release.
-        settings.featureLevel = max(archived.featureLevel, .five)
+        settings.featureLevel = max(archived.featureLevel, isDetached ? .six : .five)
         for event in droppedHooks {
             _ = settings.history.endHook(of: event.number, failure: isDetached ? nil : "it is not run again after a restore")
         }
         adopt(found)
+        if let sealedCredentials { settings.archive?.sealedCredentials = sealedCredentials }
         if isDetached { detach() } else { holdServers(at: now) }
         let noted = HistoryEvent(.member, Self.maintenanceReason + (isDetached ? ", without its upstream and servers" : ""))
         let before = settings
@@ -41,7 +43,7 @@ struct RestoredSettings {
         (archive.url, archive.timelines, archive.isTimelineStored) = (found.url, found.timelines, true)
         (archive.floor, archive.purged, archive.archivedBelow) = (found.floor, found.purged, found.archivedBelow)
         (archive.segmentCount, archive.byteCount) = (found.segmentCount, found.byteCount)
-        archive.pause = .newCluster
+        (archive.pause, archive.isDetached) = (.newCluster, isDetached)
         settings.archive = archive
     }
 

@@ -211,7 +211,7 @@ extension IntegrationTests {
             #expect(tool.status == .code(65), "\(tool.errors)")
 
             if harm == .otherKey {
-                try await archived.cluster.control("archive", "set", "--key-file", otherKey)
+                try await archived.cluster.control("archive", "set", "--old-key-file", otherKey)
             } else {
                 try? FileManager.default.removeItem(atPath: object)
                 try FileManager.default.moveItem(atPath: saved, toPath: object)

@@ -91,6 +91,10 @@ extension IntegrationTests {
                 // With a lost answer the store has carried out the request, and the leader does not know that.
                 for fault in method == "GET" || target == "timeline.json" ? [FaultProxy.Fault.hang] : [.hang, .lostAnswer] {
                     let before = proxy.faultCount
+                    // The first description only marks the empty store, before the archive is in the settings.
+                    if target == "timeline.json" {
+                        proxy.add(.delay(milliseconds: 0), times: 1) { $0.method == method && $0.target.contains(target) }
+                    }
                     proxy.add(fault) { $0.method == method && $0.target.contains(target) }
                     if target == "timeline.json" {
                         // The command fails, but only after the archive is in the settings.
@@ -108,8 +112,6 @@ extension IntegrationTests {
                     let killed = try await archived.cluster.killLeader()
                     proxy.heal()
                     try await archived.cluster.waitForLeader(otherThan: killed)
-                    // No leader begins in an empty store by itself, so a person repeats the command that has failed.
-                    if target == "timeline.json" { try await archived.setArchive() }
                     try await archived.waitUntilArchived()
                     try await archived.cluster[killed].start()
                 }

@@ -109,6 +109,15 @@ import Testing
         #expect(try test.overview().alerts.isEmpty && test.overview().answer.holes?.map(\.accepted) == [true])
     }
 
+    @Test func `no alert of a detached copy suggests to resume it`() throws {
+        var test = self
+        test.writer.lagSeconds = 600
+        test.settings.archive?.pause = .newCluster
+        test.settings.archive?.isDetached = true
+        (test.others.reachesStore, test.others.failure) = (false, "access is denied")
+        #expect(try test.overview().alerts.map { $0.hint.contains("resume") } == [false])
+    }
+
     @Test func `a report with a huge archived set is sent without it`() throws {
         var report = ClusterFixture.report("n2", role: .leader, replicas: 1)
         report.archive = others

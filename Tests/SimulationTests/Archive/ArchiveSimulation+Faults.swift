@@ -157,7 +157,7 @@ extension ArchiveSimulation {
         guard let leader = cluster.processes.filter(\.isLeader).randomElement(using: &random), let operations = leader.archiver?.operations
         else { return }
         if perThousand(100) { try purgeLog(leader, of: cluster) }
-        guard let archive = leader.state.settings.archive else { return ask(cluster, "set") { try operations.set(try order()) } }
+        guard let archive = leader.state.settings.archive else { return ask(cluster, "set") { try begin(operations) } }
         try lookAfter(archive, leader, of: cluster)
         if archive.pause != nil {
             if perThousand(250) { ask(cluster, "resume") { try operations.resume(force: random.oneIn(4)) } }
@@ -184,6 +184,15 @@ extension ArchiveSimulation {
         order.retainAge = .some(random.oneIn(5) ? 20 : nil)
         if random.oneIn(6) { order.keys = try newKeys() }
         return order
+    }
+
+    /// Turns the archive on, with `--new` if the log does not continue what the store has.
+    func begin(_ operations: ArchiveOperations) throws {
+        var order = try order()
+        do { try operations.set(order) } catch let refusal as ArchiveRefusal where refusal.code == .incomplete {
+            order.isNew = true
+            try operations.set(order)
+        }
     }
 
     func newKeys() throws -> ArchiveKeys {

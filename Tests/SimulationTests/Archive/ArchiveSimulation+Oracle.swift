@@ -279,7 +279,7 @@ extension ArchiveSimulation {
                     }
                 }
             } else {
-                ask(cluster, "set") { try operations.set(try order()) }
+                ask(cluster, "set") { try begin(operations) }
             }
         }
         throw Violation("after the faults, \(cluster.name) waits in vain for \(what)")

@@ -1,0 +1,116 @@
+import Archive
+import Common
+import LogFormat
+import LogStore
+import NodeConsensus
+
+/// Decides what a timeline that a person begins continues, and what it hides. A log that continues the store's segments continues them.
+struct NewTimeline {
+    let id: TimelineID
+    /// The settings with the segments that it takes over; nil if it has no ancestors, and begins with the nodes' log.
+    private var continued: ArchiveSettings?
+    /// The timelines that may have transactions which readers then no longer get.
+    private var replaced: [TimelineID] = []
+    private let archive: ArchiveStore
+    private let host: any ArchiveHost
+
+    /// A timeline without ancestors.
+    ///
+    /// - Parameter known: the cluster's own timelines, which the store may lack.
+    init(in archive: ArchiveStore, after known: [ArchiveSettings.Timeline], host: any ArchiveHost) throws(ArchiveError) {
+        (self.archive, self.host, replaced) = (archive, host, try archive.timelineIDs())
+        id = host.newTimelineID(after: replaced + known.compactMap { TimelineID($0.id) })
+    }
+
+    // MARK: - Ancestors
+
+    /// Takes over the recorded segments of a paused cluster, if the store has some and the nodes' log continues them.
+    mutating func resume(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws {
+        // Earlier timelines were replaced before, with a person's consent.
+        let isContinued = settings.hasSegments && host.firstLocalIndex <= settings.archivedBelow
+        let first = isContinued ? try catalog.list(limit: 1).first?.name : nil
+        let oldest = catalog.lineage.last { first != nil && $0.firstIndex < settings.archivedBelow } ?? catalog.lineage[0]
+        replaced.removeAll { $0 < oldest.id }
+        guard let first else { return }
+        var next = settings
+        // While this cluster was paused, the retention of the other one may have deleted the first segments.
+        if first.firstIndex > settings.floor {
+            (next.floor, next.purged) = (first.firstIndex, try archive.open(first).segment.startState.executed)
+            (next.segmentCount, next.byteCount) = try catalog.tally()
+        }
+        try take(next)
+    }
+
+    /// Takes over the store's newest timeline, if its last entry is in the nodes' log, and no segment is missing in between.
+    ///
+    /// - Throws: ``ArchiveError``: `noKey` if the timeline is encrypted with another key.
+    mutating func continueStore() throws {
+        do throws(ArchiveError) {
+            guard let timeline = try archive.newestTimeline() else { return }
+            replaced.removeAll { id in !timeline.lineage.contains { $0.id == id } }
+            let end = try ArchiveCatalog(archive, timeline: timeline).openEnd()
+            guard let closed = end.lastSegment, let state = try end.state(), isInLog(state) else { return }
+            // The last closed segment may never have been read back. It is archived again if the nodes have it.
+            guard let first = [closed.name.firstIndex, closed.end.index + 1].first(where: { $0 >= host.firstLocalIndex }),
+                let next = host.catalog.segment(beginningWith: first)
+            else { return }
+            let found = try end.catalog.takeOver(before: next.startState, endingWith: state).settings
+            if found.hasSegments { (continued, replaced) = (found, []) }
+        } catch { if !error.isDamage || error.code == .noKey { throw error } }
+        if let continued { try take(continued) }
+    }
+
+    private func isInLog(_ state: LogState) -> Bool {
+        guard state.index <= host.snapshot.state.index else { return false }
+        if let next = host.catalog.segment(beginningWith: state.index + 1) { return next.continues(state) }
+        return (try? host.catalog.segment(holding: state.index)?.header(of: state.index))?.chain == state.chain
+    }
+
+    private mutating func take(_ settings: ArchiveSettings) throws(ArchiveRefusal) {
+        var next = settings
+        next.timelines.removeAll { $0.firstIndex >= settings.archivedBelow }
+        next.timelines.append(.init(id: id.description, firstIndex: settings.archivedBelow))
+        guard next.timelines.count <= ArchiveSettings.maxTimelines else {
+            throw ArchiveRefusal(
+                .invalid, "the archive consists of \(ArchiveSettings.maxTimelines) timelines, and cannot have more",
+                hint: "Begin again with kingbus-ctl archive set --new. Tools can still read the former timelines.")
+        }
+        continued = next
+    }
+
+    // MARK: - Beginning
+
+    /// - Parameter left: the cluster's archive, if it is at another URL.
+    /// - Throws: ``ArchiveRefusal`` with the transactions that readers would no longer get, if there are any.
+    func checkHidesNothing(leaving left: ArchiveSettings? = nil, hint: String) throws {
+        let state = host.snapshot.state
+        let earlier = continued == nil ? host.catalog.segment(beginningWith: host.firstLocalIndex)?.startState.executed : nil
+        var hidden = try KeptTransactions(through: state, without: earlier ?? GTIDSet()).hidden(of: replaced, in: archive)
+        if let left, let id = TimelineID(left.timeline.id), let gtids = earlier?.subtracting(left.purged).subtracting(state.lost),
+            !gtids.isEmpty, !replaced.contains(id)
+        {
+            hidden.append(HiddenTransactions(timeline: id, gtids: .success(gtids)))
+        }
+        guard !hidden.isEmpty else { return }
+        let list = hidden.map(\.description).joined(separator: ", and ")
+        throw ArchiveRefusal(.incomplete, "a new timeline hides what the nodes do not have: \(list)", hint: hint)
+    }
+
+    /// Writes a first description into a store that has none. The writer begins no timeline in an empty store, so without this the command
+    /// would have to be repeated if the leader dies after its commit.
+    func markEmptyStore() throws(ArchiveError) {
+        guard continued == nil, try archive.owner() == nil else { return }
+        try archive.write(Timeline(id: id, clusterID: host.snapshot.state.clusterID, firstIndex: host.firstLocalIndex, ancestors: []))
+    }
+
+    /// - Parameter state: see ``ArchiveSettings/begin(_:in:_:)``.
+    func apply(to settings: inout ArchiveSettings, _ state: LogState) throws(ArchiveRefusal) {
+        guard let continued else { return try settings.begin(id, in: host.catalog, state) }
+        guard host.catalog.purgeFloor(state) <= continued.archivedBelow else { throw .changed }
+        (settings.timelines, settings.floor, settings.purged) = (continued.timelines, continued.floor, continued.purged)
+        (settings.archivedBelow, settings.segmentCount, settings.byteCount) = (
+            continued.archivedBelow, continued.segmentCount, continued.byteCount
+        )
+        (settings.isTimelineStored, settings.pause) = (false, nil)
+    }
+}

@@ -1,0 +1,60 @@
+import ObjectStore
+
+/// Tries each kind of request that the leader will make, so that a missing permission or a wrong storage class shows now, and not when a
+/// segment closes.
+struct StoreProbe {
+    /// One byte more than S3 gets with a single request.
+    private static let multipartBytes = 8 << 20 + 1
+
+    private let store: any ObjectStore
+    private let prefix: String
+    private let isS3: Bool
+
+    /// - Parameter number: distinguishes the test objects from those of another probe.
+    init(_ store: any ObjectStore, number: UInt32) {
+        self.store = store
+        isS3 = if case .s3 = store.url.place { true } else { false }
+        // A policy may allow deletions only in */tail/*, where the pieces are. In a folder, the empty folders would stay.
+        prefix = (isS3 ? "probe/tail/" : "probe-") + "\(number)-"
+    }
+
+    /// - Throws: ``StoreError``; ``ArchiveRefusal`` if the store does not behave as the archive needs.
+    func run() throws {
+        let (names, text) = (["a", "b", "c"].map { prefix + $0 }, Array("Kingbus tests the store.\n".utf8))
+        var written: [String] = []
+        // After a failure, the first error is the one to report.
+        defer { for name in written { try? store.delete(name) } }
+        try store.put(names[1], text)
+        written.append(names[1])
+        // Only uploads have the storage class, and one in parts may need further permissions.
+        for (name, bytes) in [(names[2], text), (names[0], [UInt8](repeating: 0, count: isS3 ? Self.multipartBytes : 0) + text)] {
+            try upload(name, bytes)
+            written.append(name)
+        }
+        guard try store.listAll(ListQuery(prefix: prefix, startAfter: names[0])).objects.map(\.name) == Array(names[1...]) else {
+            throw ArchiveRefusal(
+                .store, "\(store.url) does not list new objects at once, in the order of their names, and from a given name on",
+                hint: "Use another store. Directory buckets of S3 cannot be used, and neither can a bucket with versions on SeaweedFS 4.18."
+            )
+        }
+        guard try store.read(names[0], .suffix(4)).bytes == text.suffix(4) else {
+            throw ArchiveRefusal(.store, "\(store.url) returns other bytes than were written", hint: "Use another store.")
+        }
+        while let name = written.popLast() { try delete(name) }
+    }
+
+    private func upload(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
+        let upload = try store.beginUpload(name, expectedBytes: UInt64(bytes.count))
+        try upload.write(bytes.span.bytes)
+        try upload.finish()
+    }
+
+    private func delete(_ name: String) throws {
+        do throws(StoreError) { try store.delete(name) } catch {
+            guard error.code == .denied else { throw error }
+            throw ArchiveRefusal(
+                .store, "the archive cannot be used: \(error)",
+                hint: "The leader deletes the pieces of each closed segment. Allow s3:DeleteObject at least for PREFIX/*/tail/*.")
+        }
+    }
+}

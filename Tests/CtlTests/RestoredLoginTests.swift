@@ -1,0 +1,38 @@
+import Common
+import LogFormat
+import NodeBase
+import ObjectStore
+import TestSupport
+import Testing
+
+@testable import kingbus_ctl
+
+@Suite("The login of a restored cluster") struct RestoredLoginTests {
+    private func login(_ key: StoreCredentials?, at url: String = "s3://logs/shop", isDetached: Bool = false, secretFile: String? = nil)
+        throws -> RestoredLogin
+    {
+        var archived = ArchiveSettings(url: "s3://logs/shop?region=a", timeline: .init(id: "t", firstIndex: 1), purged: GTIDSet())
+        archived.sealedCredentials = [1]
+        return try RestoredLogin(key, at: url, archived: archived, isDetached: isDetached, secretFile: secretFile)
+    }
+
+    @Test func `the key that the restore was given replaces the archived one`() throws {
+        let (folder, key) = (try TemporaryFolder(), try StoreCredentials(accessKeyID: "new", secretAccessKey: "s"))
+        defer { withExtendedLifetime(folder) {} }
+        let file = try folder.writePrivate(String(repeating: "5a", count: 32), to: "secret")
+        let sealed = try #require(try login(key, secretFile: file).sealed)
+        #expect(try Sealer(file: file).open(sealed, label: Sealer.archiveCredentialsLabel) == Array(key.profileText.utf8))
+        #expect(try login(key).sealed == [] && login(key).nextStep?.contains("--credentials-file") == true)
+    }
+
+    @Test func `the archived key stays only for the same cluster at the same place, if no other way is named`() throws {
+        #expect(try login(nil).sealed == nil && login(nil, isDetached: true).sealed == [])
+        for url in ["s3://copy/shop", "s3://logs/shop?auth=instance", "s3://logs/shop?profile=p"] {
+            #expect(try login(nil, at: url).sealed == [])
+        }
+    }
+
+    @Test func `only minutes that are written as m may be a mistake`() throws {
+        #expect(try ["6m", "6min", "1h6m", "2y", "none"].filter { try ArchiveCommand.Set.TypedAge($0).mayMeanMonths } == ["6m"])
+    }
+}

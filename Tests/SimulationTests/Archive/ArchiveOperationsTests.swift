@@ -1,0 +1,303 @@
+import Common
+import Foundation
+import LogFormat
+import LogStore
+import ObjectStore
+import TestSupport
+import Testing
+
+@testable import Archive
+@testable import NodeArchive
+@testable import NodeBase
+@testable import NodeConsensus
+
+/// What `archive set`, `off` and `resume` accept and refuse, in the simulation's world without its random faults.
+struct ArchiveOperationsTests {
+    private let world = ArchiveSimulation(seed: 2)
+    private let first: ArchiveCluster
+
+    init() throws {
+        var settings = ClusterSettings(segmentSize: 4000)
+        settings.featureLevel = .supported
+        first = ArchiveCluster("A", try ArchiveCluster.found(1, settings: settings, seed: 1), ArchiveRecord(), in: world)
+        (world.clusters, world.isHealed) = ([first], true)
+    }
+
+    /// The event loops must begin and end on the test's own thread.
+    private func end() { for cluster in world.clusters { cluster.lose() } }
+
+    private func archiver(_ cluster: ArchiveCluster) throws -> SimulatedArchiver { try #require(cluster.leader?.archiver) }
+    private func operations(_ cluster: ArchiveCluster) throws -> ArchiveOperations { try #require(try archiver(cluster).operations) }
+    private func settings(_ cluster: ArchiveCluster) throws -> ArchiveSettings { try #require(cluster.record.archive) }
+
+    /// Operations that reach a real folder, or the simulated bucket under any URL of S3.
+    private func operations(_ cluster: ArchiveCluster, policy: @escaping PolicyStore.Policy) throws -> ArchiveOperations {
+        let bucket = SimulatedStore(ArchiveSimulation.url, world, for: cluster)
+        let opener = ArchiveOpener(sealer: try archiver(cluster).opener.sealer) { url, options throws(StoreError) in
+            if case .folder = url.place, url != ArchiveSimulation.url { return try url.open(options) }
+            return PolicyStore(url, bucket, policy)
+        }
+        return ArchiveOperations(host: try archiver(cluster), opener: opener, clock: { 0 }, wake: {})
+    }
+
+    private func order(_ url: String? = nil, _ change: (inout ArchiveOrder) throws -> Void = { _ in }) throws -> ArchiveOrder {
+        var order = ArchiveOrder(url: try url.map(StoreURL.init(parsing:)) ?? ArchiveSimulation.url)
+        order.intervalMilliseconds = 1000
+        try change(&order)
+        return order
+    }
+
+    private func pass(_ rounds: Int) throws {
+        world.pass(rounds: rounds)
+        if let violation = world.violation { throw violation }
+    }
+
+    private func refusal(_ request: () throws -> Void) throws -> ArchiveRefusal {
+        try #require(throws: ArchiveRefusal.self, performing: request)
+    }
+
+    /// An archive of some segments, of which the node has only the last ones.
+    private func begin(keys: ArchiveKeys? = nil) throws {
+        try pass(30)
+        try operations(first).set(order { $0.keys = keys })
+        try pass(30)
+        try purge(below: try settings(first).archivedBelow)
+    }
+
+    private func purge(below index: UInt64) throws {
+        try #require(first.leader).consensus.purge(below: index, force: false) { _ in }
+        try pass(2)
+    }
+
+    private func rest() throws {
+        world.isWriting = false
+        try pass(20)
+    }
+
+    private func startCopy() throws -> ArchiveCluster {
+        let backup = ArchiveSimulation.Backup(of: first.nodes[0], in: first)
+        let copy = try world.start(try #require(backup), isForced: true)
+        try pass(5)
+        return copy
+    }
+
+    private func watch(_ operations: ArchiveOperations) throws {
+        #expect(try refusal { try operations.resume(force: false) }.code == .watching)
+        try pass(13)
+    }
+
+    // MARK: - Timelines
+
+    @Test func `an older copy resumes only by force, and the refusal names what the archive has beyond it`() throws {
+        defer { end() }
+        try begin()
+        let backup = ArchiveSimulation.Backup(of: first.nodes[0], in: first)
+        try pass(30)
+        try rest()
+        let (all, timeline) = (try #require(first.record.state).executed, try settings(first).timeline.id)
+        first.lose()
+        let copy = try world.start(try #require(backup), isForced: true)
+        try pass(5)
+        let hidden = "\(all.subtracting(try #require(copy.record.state).executed)) in the timeline \(timeline)"
+        try watch(operations(copy))
+        #expect(try refusal { try operations(copy).resume(force: false) }.message.hasSuffix(hidden))
+        #expect(try refusal { try operations(copy).resume(force: true, isDryRun: true) }.message.hasSuffix(hidden))
+        #expect(try settings(copy).pause != nil)
+        try operations(copy).resume(force: true)
+        #expect(try settings(copy).pause == nil)
+    }
+
+    @Test func `a resume keeps the earlier segments if only the last one is missing`() throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let copy = try startCopy()
+        first.lose()
+        world.objects[try #require(world.objects.keys.filter { $0.contains("/segments/") }.max())] = nil
+        #expect(try refusal { try operations(copy).resume(force: false) }.code == .incomplete)
+        try operations(copy).resume(force: true)
+        #expect(try settings(copy).floor == 1 && settings(copy).timelines.count == 2)
+    }
+
+    @Test(arguments: [false, true]) func `after off, a log that continues the archive continues it`(hasDescription: Bool) throws {
+        defer { end() }
+        let keys = try world.newKeys()
+        try begin(keys: keys)
+        let before = try settings(first)
+        try operations(first).off()
+        try pass(20)
+        if !hasDescription { world.objects["\(before.timeline.id)/timeline.json"] = nil }
+        #expect(try refusal { try operations(first).set(order()) }.hint.contains("--key-file"))
+        try operations(first).set(order { $0.keys = keys })
+        try rest()
+        let after = try settings(first)
+        #expect(after.floor == before.floor && after.timelines.first == before.timeline && after.archivedBelow > before.archivedBelow)
+        let catalog = try archiver(first).opener.catalog(after, following: nil)
+        #expect(try world.read(archiver(first), of: first) && catalog.tally() == (after.segmentCount, after.byteCount))
+    }
+
+    @Test func `after off and a purge, only a new archive can begin`() throws {
+        defer { end() }
+        try begin()
+        let timeline = try settings(first).timeline.id
+        try operations(first).off()
+        try pass(40)
+        first.record.forcedFloor = try #require(first.leader).state.segment.firstIndex
+        try purge(below: first.record.forcedFloor)
+        for order in [try order(), try order(nil) { ($0.isNew, $0.isDryRun) = (true, true) }] {
+            let message = try refusal { try operations(first).set(order) }.message
+            #expect(message.contains("\(SourceID.sample):1-") && message.hasSuffix(timeline) && first.record.archive == nil)
+        }
+        try operations(first).set(order { $0.isNew = true })
+        #expect(try settings(first).timelines.count == 1)
+    }
+
+    @Test func `a detached copy cannot begin to write`() throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let copy = try startCopy()
+        try archiver(copy).changeArchive(in: try #require(try archiver(copy).leadingTerm)) { archive, _ in archive?.isDetached = true }
+        let (operations, objects) = (try operations(copy), world.objects.mapValues(\.version))
+        let requests: [() throws -> Void] = [
+            { try operations.resume(force: false) }, { try operations.resume(force: true) }, { try operations.off() },
+            { try operations.set(order { $0.isNew = true }) },
+        ]
+        for request in requests { #expect(try refusal(request).message.contains("detached")) }
+        try operations.set(order { $0.keys = try world.newKeys() })
+        try pass(20)
+        #expect(world.objects.mapValues(\.version) == objects)
+    }
+
+    @Test func `the next leader completes a first set that was cut off after its commit`() throws {
+        defer { end() }
+        try pass(30)
+        let host = try archiver(first)
+        let dying = try operations(first) { _, _ in host.snapshot.state.settings.archive == nil }
+        #expect(try refusal { try dying.set(order()) }.code == .store)
+        first.kill(first.nodes[0], for: 0)
+        try pass(40)
+        #expect(try settings(first).hasSegments)
+    }
+
+    // MARK: - Places
+
+    @Test(arguments: ["/segments/", "/tail/"]) func `a move is refused while an object of the copy is cut`(kind: String) throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let moved = try order("file://\(folder.path)")
+        let copy = try #require(moved.url).open(StoreOptions())
+        for (key, object) in world.objects { try copy.put(key, object.bytes) }
+        let (key, object) = try #require(world.objects.filter { $0.key.contains(kind) }.min { $0.key < $1.key })
+        try copy.put(key, object.bytes.dropLast(20))
+        let operations = try operations(first) { _, _ in true }
+        #expect(try refusal { try operations.set(moved) }.message.contains(key))
+        // The copy of a damaged archive is no worse than the original.
+        world.objects[key]?.bytes.removeLast(20)
+        try operations.set(moved)
+    }
+
+    @Test func `a folder inside the data directory is refused`() throws {
+        defer { end() }
+        try pass(10)
+        for url in ["file:///data", "file:///data/archive"] {
+            #expect(try refusal { try operations(first).set(order(url)) }.code == .invalid)
+        }
+        try operations(first).set(order("file:///database"))
+    }
+
+    // MARK: - Credentials and keys
+
+    @Test func `set tries the storage class, and needs to delete only pieces`() throws {
+        defer { end() }
+        try pass(10)
+        let order = try order("s3://logs?storage-class=STANDARD_IA")
+        #expect(try refusal { try operations(first) { request, _ in request != .upload }.set(order) }.code == .store)
+        try operations(first) { $0 != .delete || $1.contains("/tail/") }.set(order)
+        #expect(!world.objects.keys.contains { $0.hasPrefix("probe") })
+    }
+
+    @Test func `a key that only reads is enough while the cluster is paused, and not to resume`() throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let copy = try startCopy()
+        let reading = try operations(copy) { request, _ in request == .read }
+        try reading.set(order { $0.credentials = try StoreCredentials(accessKeyID: "reader", secretAccessKey: "s") })
+        try watch(reading)
+        #expect(try refusal { try reading.resume(force: false) }.code == .store && settings(copy).pause != nil)
+    }
+
+    @Test func `the way to log in that was named last is the one in use`() throws {
+        defer { end() }
+        try pass(10)
+        let (operations, key) = (try operations(first) { _, _ in true }, try StoreCredentials(accessKeyID: "a", secretAccessKey: "s"))
+        for login in ["profile=other", "auth=instance"] {
+            try operations.set(order("s3://logs") { $0.credentials = key })
+            try operations.set(order("s3://logs?\(login)"))
+            #expect(try settings(first).sealedCredentials.isEmpty)
+        }
+        #expect(try refusal { try operations.set(order("s3://logs?auth=instance") { $0.credentials = key }) }.code == .invalid)
+        try operations.set(order { ($0.url, $0.credentials) = (nil, key) })
+        #expect(try settings(first).url == "s3://logs" && !settings(first).sealedCredentials.isEmpty)
+    }
+
+    @Test func `a further key replaces one that no object needs, or one that a person names`() throws {
+        defer { end() }
+        let keys = try (0..<ArchiveKeys.maxCount + 2).map { _ in try world.newKeys() }
+        func stored() throws -> [ArchiveKeys] { try archiver(first).opener.keys(of: settings(first)).separated }
+        try begin(keys: keys[0])
+        // Nothing is written with the second key.
+        for key in keys[1...ArchiveKeys.maxCount] {
+            try operations(first).set(order { $0.keys = key })
+            let count = try settings(first).segmentCount
+            while key != keys[1], try settings(first).segmentCount < count + 2 { try pass(1) }
+        }
+        #expect(try stored() == keys.dropLast().reversed().filter { $0 != keys[1] })
+        var last = try order { $0.keys = keys.last }
+        #expect(try refusal { try operations(first).set(last) }.hint.contains(keys[0].recipients[0]))
+        last.forgottenKey = keys[0].recipients[0]
+        try operations(first).set(last)
+        #expect(try stored() == keys.dropFirst(2).reversed())
+    }
+
+    @Test func `an old key only decrypts`() throws {
+        defer { end() }
+        let (present, old) = (try world.newKeys(), try world.newKeys())
+        try begin(keys: present)
+        try operations(first).set(order { $0.oldKeys = old })
+        #expect(try archiver(first).opener.keys(of: settings(first)) == present.keeping(old))
+    }
+}
+
+/// A store under another URL, which denies some requests.
+private final class PolicyStore: ObjectStore {
+    enum Request { case read, put, upload, delete }
+    /// Gets a request and its object's name, and returns whether it is allowed.
+    typealias Policy = @Sendable (Request, String) -> Bool
+
+    let url: StoreURL
+    private let base: any ObjectStore
+    private let allows: Policy
+
+    init(_ url: StoreURL, _ base: any ObjectStore, _ allows: @escaping Policy) { (self.url, self.base, self.allows) = (url, base, allows) }
+
+    private func store(for request: Request, _ name: String) throws(StoreError) -> any ObjectStore {
+        guard allows(request, name) else { throw StoreError(.denied, "access to \(name) is denied") }
+        return base
+    }
+
+    func put(_ name: String, _ bytes: [UInt8]) throws(StoreError) { try store(for: .put, name).put(name, bytes) }
+    func delete(_ name: String) throws(StoreError) { try store(for: .delete, name).delete(name) }
+    func list(_ query: ListQuery) throws(StoreError) -> ObjectListing { try store(for: .read, query.prefix).list(query) }
+    func beginRead(_ name: String, _ range: ObjectRange) -> Pending<ObjectPart> { base.beginRead(name, range) }
+    func handle(limits: StoreLimits?) -> any ObjectStore { self }
+    func cancel() {}
+
+    func beginUpload(_ name: String, expectedBytes: UInt64) throws(StoreError) -> any ObjectUpload {
+        try store(for: .upload, name).beginUpload(name, expectedBytes: expectedBytes)
+    }
+}
