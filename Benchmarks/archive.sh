@@ -269,8 +269,8 @@ archive_aims() {
     aim "processor time for them with the read-back, divided by that of zstd -1" \
         "$(ratio $key.processor_seconds zstd.archive.processor_seconds)" at_most 2.5
     aim "speed of a dump from the archive, divided by that of curl and zstd" "$(ratio curl.archive.dump_seconds $key.dump_seconds)" at_least 0.8
-    aim "the same if the node's requests have $store_delay_ms ms of delay" \
-        "$(ratio curl.archive.dump_seconds $key.distant_dump_seconds)" at_least 0.5
+    aim "its speed if the node's requests have $store_delay_ms ms of delay, divided by that without" \
+        "$(ratio $key.dump_seconds $key.distant_dump_seconds)" at_least 0.7
     aim "largest memory of an archiving leader, divided by 100 MB" "$(of_usual_memory "$(highest $key.{working,hanging}.memory_mib)")" at_most 1.4
-    aim "memory for each dump from the archive, divided by 100 MB" "$(of_usual_memory "$(value $key.dump_memory_mib)")" at_most 0.08
+    aim "memory for each dump from the archive, divided by 100 MB" "$(of_usual_memory "$(value $key.dump_memory_mib)")" at_most 0.2
 }

@@ -26,6 +26,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
         var reachesStore: Bool?
         var oldestTime: UInt64?
         var publicKeys: [String] = []
+        var accessKeyID: String?
         var isDeletionDenied = false
     }
 
@@ -84,6 +85,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
             let current = session.flatMap { $0.key == ArchiveSession.Key(term: term, committed) ? $0 : nil }
             let (found, settings, now) = (current == nil ? Findings() : findings, current?.settings ?? committed, host.uptime)
             var report = ArchiveReport(reachesStore: found.reachesStore, accessFailure: found.accessFailure, publicKeys: found.publicKeys)
+            report.accessKeyID = found.accessKeyID
             if let current, found.reachesStore == nil, now >= current.beganAt + Self.firstAnswerMilliseconds {
                 let silence = ArchiveError(.temporary, settings.url, "the store has not answered yet")
                 (report.reachesStore, report.accessFailure) = (false, ArchiveFailure(silence, after: nil, at: host.time))
@@ -204,6 +206,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
                 ($0.keeperFailure, $0.accessFailure) = (keeper.failure, keeper.accessFailure)
                 ($0.reachesStore, $0.oldestTime) = (keeper.reachesStore, keeper.oldestTime)
                 ($0.publicKeys, $0.isDeletionDenied, $0.surveyFailure) = (keeper.publicKeys, keeper.isDeletionDenied, keeper.surveyFailure)
+                $0.accessKeyID = keeper.accessKeyID
             }
         }.detach()
         guard session.key.term != nil else { return }

@@ -22,7 +22,9 @@ import Testing
         let file = try folder.writePrivate(String(repeating: "5a", count: 32), to: "secret")
         let sealed = try #require(try login(key, secretFile: file).sealed)
         #expect(try Sealer(file: file).open(sealed, label: Sealer.archiveCredentialsLabel) == Array(key.profileText.utf8))
-        #expect(try login(key).sealed == [] && login(key).nextStep?.contains("--credentials-file") == true)
+        #expect(
+            try login(key).sealed == nil && login(key, isDetached: true).sealed == []
+                && login(key).nextStep?.contains("--credentials-file") == true)
     }
 
     @Test func `the archived key stays only for the same cluster at the same place, if no other way is named`() throws {

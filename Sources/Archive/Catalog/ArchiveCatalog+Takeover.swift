@@ -38,7 +38,8 @@ extension ArchiveCatalog {
         try forEach { object in
             latest = object.name.seconds?.upperBound ?? latest
             let index = object.name.firstIndex
-            guard index > counted else { return true }
+            // Purged objects stay if the key may not delete them.
+            guard index > counted, index >= recorded?.floor ?? 0 else { return true }
             counted = index
             if let recorded, (recorded.floor..<recorded.archivedBelow).contains(index) {
                 hasSurplus = hasSurplus || lacking.segments == 0 || lacking.bytes < object.byteCount || object.coldClass != nil

@@ -74,7 +74,10 @@ package final class ArchiveInput: Sendable {
         estimatedBytes = UInt64(min(stored * ratio, 1e18)) + end.tails.reduce(0) { $0 + $1.file.size() }
     }
 
-    private static func settledEnd(
+    /// Reads the end. While a cluster writes, a hole there or at the beginning can close by itself, so this waits some seconds for that.
+    ///
+    /// - Parameter verifies: whether to look for missing segments at the beginning, too.
+    package static func settledEnd(
         of catalog: ArchiveCatalog, verifies: Bool
     ) throws(ArchiveError) -> (OpenEnd, missingBeginning: ArchiveError?) {
         let start = ContinuousClock.now

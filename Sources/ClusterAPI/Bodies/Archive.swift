@@ -71,6 +71,10 @@ package struct ArchiveAnswer: APIObject {
     package var lostGTIDSet: String?
     @Field("The public keys of the cluster's keys. The first one encrypts. Absent if they are not known.", .newer)
     package var publicKeys: [String]?
+    @Field("The id of the access key with which the leader last checked the store. Absent for a folder.", key: "access_key_id", .occasional)
+    package var accessKeyID: String?
+    @Field("Only after a change, if a rule of the bucket lets new objects expire: what the store says about it.", .occasional)
+    package var expiry: String?
     @Field("How long ago the leader has checked the names and trailers of all segments. Absent if it has not yet.", .newer)
     package var checkAgeSeconds: UInt64?
     @Field("How many bytes a second the leader reads to check all bytes; 0 if it does not.", .newer)

@@ -92,3 +92,14 @@ public struct LogState: Hashable, Sendable {
         return (try? FormatDescriptionEvent(decoding: formatDescription.span.bytes))?.checksum ?? .none
     }
 }
+
+extension LogState {
+    /// ``lost``, without what the upstream had purged before the first contact. That counts like the transactions before the first segment.
+    package var skipped: GTIDSet {
+        var earlier = GTIDSet()
+        for entry in lost.entries {
+            if let first = entry.ranges.first, first.lowerBound == 1 { earlier.insert(source: entry.source, tag: entry.tag, range: first) }
+        }
+        return lost.subtracting(earlier)
+    }
+}

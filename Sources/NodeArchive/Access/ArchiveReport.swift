@@ -42,18 +42,17 @@ package struct ArchiveReport: Hashable, Sendable {
     package var damagedIndex: UInt64?
     /// Of the cluster's keys, as `age1…`. The first one encrypts.
     package var publicKeys: [String] = []
+    /// The id of the key with which the node last reached the store; nil for a folder.
+    package var accessKeyID: String?
 }
 
 extension ArchiveReport.Writing {
     /// - Parameter end: the state after ``archivedIndex``, if the node has it.
     mutating func setGTIDs(at end: LogState?, _ settings: ArchiveSettings) {
         let (holes, lost) = (settings.holes, end?.lost ?? GTIDSet())
+        let stored = end.map { $0.executed.subtracting($0.skipped) } ?? settings.purged
         lostGTIDs = holes.filter(\.isAccepted).compactMap(\.gtids).reduce(lost) { $0.union($1) }
-        var archived = holes.compactMap(\.gtids).reduce((end?.executed ?? settings.purged).subtracting(lost)) { $0.subtracting($1) }
-        // What the upstream had purged before the first contact counts like the transactions before the first segment.
-        for entry in lost.entries {
-            if let first = entry.ranges.first, first.lowerBound == 1 { archived.insert(source: entry.source, tag: entry.tag, range: first) }
-        }
+        let archived = holes.compactMap(\.gtids).reduce(stored) { $0.subtracting($1) }
         archivedGTIDs = holes.allSatisfy { $0.gtids != nil || $0.isAccepted } ? archived : nil
     }
 }

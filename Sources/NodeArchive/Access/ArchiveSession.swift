@@ -175,6 +175,14 @@ extension ArchiveHost {
                 ancestors: catalog.lineage.dropLast()))
     }
 
+    /// Writes `timeline.json` again as it is. The settings may no longer have all of its ancestors, so they count only if it is lost.
+    func renewTimeline(of catalog: ArchiveCatalog) throws(ArchiveError) {
+        do throws(ArchiveError) { try catalog.archive.write(try catalog.archive.timeline(catalog.timeline.id)) } catch {
+            guard error.isDamage else { throw error }
+            try describeTimeline(of: catalog)
+        }
+    }
+
     /// Writes `timeline.json` of the committed timeline for the first time, and commits that.
     func storeTimeline(of catalog: ArchiveCatalog, _ settings: ArchiveSettings, in term: UInt64) throws {
         try describeTimeline(of: catalog)

@@ -94,7 +94,7 @@ struct ArchiveRepair {
                 throw error
             }
             // Tools take a timeline for a rival if it was written after the newest one's description.
-            if timeline != catalog.timeline { try session.host.describeTimeline(of: catalog) }
+            if timeline != catalog.timeline { try session.host.renewTimeline(of: catalog) }
             try archive.check(name, against: contents, shouldStop: isCancelled)
             session.logger.notice("a segment of the archive is uploaded again", metadata: ["object": "\(archive.location(of: name.key))"])
             sound = name
@@ -110,8 +110,8 @@ struct ArchiveRepair {
         let rest = found.map { hole in
             let indexes = hole.indexes.clamped(to: old.indexes)
             // The walk does not know the transactions before its first segment.
-            let gtids =
-                old.gtids.map { hole.gtids?.intersection($0) ?? $0 } ?? (indexes.lowerBound > old.indexes.lowerBound ? hole.gtids : nil)
+            let isFirst = indexes.lowerBound == old.indexes.lowerBound
+            let gtids = (isFirst ? nil : hole.gtids) ?? old.gtids.map { hole.gtids?.intersection($0) ?? $0 }
             return ArchiveFindings.Hole(indexes: indexes, gtids: gtids, reason: "\(hole.cause)")
         }
         // A store's message may differ each time, and must not fill the log.

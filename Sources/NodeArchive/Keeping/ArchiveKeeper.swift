@@ -3,6 +3,7 @@ import LogFormat
 import LogStore
 import Logging
 import NodeConsensus
+import ObjectStore
 
 /// Looks after what the archive has already, for one session. Every node checks that it reaches the store. The leader also raises the floor, deletes
 /// the segments below it, and checks and repairs the others. One thread uses it, so none of this delays a piece. Its calls block.
@@ -39,6 +40,8 @@ struct ArchiveKeeper {
     private(set) var oldestTime: UInt64?
     /// Of the keys that the node could unseal; the first one encrypts.
     private(set) var publicKeys: [String] = []
+    /// See ``ArchiveReport/accessKeyID``.
+    private(set) var accessKeyID: String?
     /// Whether the store has refused to delete the segments below the floor.
     private(set) var isDeletionDenied = false
 
@@ -119,6 +122,7 @@ struct ArchiveKeeper {
         switch job {
         case .checkAccess:
             publicKeys = catalog.archive.keys.recipients
+            defer { accessKeyID = catalog.archive.store.accessKeyID }
             if settings.isTimelineStored { try catalog.checkTimeline() } else { _ = try catalog.archive.timelineIDs() }
             return Self.accessMilliseconds
         case .checkSuspects:
@@ -144,7 +148,7 @@ struct ArchiveKeeper {
         let writtenAt = try catalog.archive.describedAt(catalog.timeline.id)
         guard session.host.time.distance(from: writtenAt ?? 0) >= (Self.day - Self.hour) / Self.second else { return Self.hour }
         _ = try comparison.run(settings)
-        try session.host.describeTimeline(of: catalog)
+        try session.host.renewTimeline(of: catalog)
         return Self.hour
     }
 

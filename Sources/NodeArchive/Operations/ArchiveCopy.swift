@@ -37,7 +37,7 @@ struct ArchiveCopy {
         guard original?.archive.store.url.isSamePlace(as: catalog.archive.store.url) != true else { return nil }
         if let piece = try cutPiece(original) { return "\(catalog.archive.location(of: piece.key)) has another size than the original" }
         guard try catalog.tally() != (settings.segmentCount, settings.byteCount) else { return nil }
-        let holes = try catalog.walk(from: (settings.floor, settings.purged)).holes
+        let holes = try catalog.walk(from: (settings.floor, settings.purged)).holes.filter { !settings.findings.covers($0.indexes) }
         let known = holes.isEmpty ? [] : (try? self.holes(of: original)) ?? []
         return holes.first { hole in !known.contains { $0.indexes.clamped(to: hole.indexes) == hole.indexes } }.map { hole in
             "\(hole.cause)" + (hole.gtids.map { $0.isEmpty ? "" : ", so it lacks \($0)" } ?? "")

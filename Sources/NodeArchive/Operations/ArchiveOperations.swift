@@ -29,6 +29,10 @@ package final class ArchiveOperations: Sendable {
     private let clock: @Sendable () -> UInt64
     private let wake: @Sendable () -> Void
     private let watch = Mutex<Watch?>(nil)
+    private let expiry = Mutex<String?>(nil)
+
+    /// What the store has answered to the test objects of the last ``set(_:)``, if one of its rules lets them expire; otherwise nil.
+    package var announcedExpiry: String? { expiry.withLock { $0 } }
 
     /// - Parameter wake: is called after each change.
     init(host: any ArchiveHost, opener: ArchiveOpener, clock: @escaping @Sendable () -> UInt64, wake: @escaping @Sendable () -> Void) {
@@ -51,11 +55,19 @@ package final class ArchiveOperations: Sendable {
             try order.applyLogin(to: &next, opener) { keys, settings in
                 let archive = try opener.connect(settings, limits: Self.limits)
                 defer { archive.store.cancel() }
-                return try ArchiveCatalog(archive, settings: settings).unneeded(of: keys)
+                // In a store that is not mounted, or has a hole, no object would seem to need a key.
+                let catalog = try ArchiveCatalog(archive, settings: settings)
+                if settings.isTimelineStored { try catalog.checkTimeline() }
+                let isComplete = try settings.holes.isEmpty && catalog.tally().0 >= settings.segmentCount
+                return isComplete ? try catalog.unneeded(of: keys) : []
             }
             var all = state.settings
             all.archive = next
             try all.checkLevel()
+            if case .s3(let location)? = order.url?.place, location.encryption != nil, all.featureLevel < .six {
+                throw ArchiveRefusal(.invalid, "nodes of release 0.5.0 cannot read a URL with sse=", hint: "Upgrade all nodes first.")
+            }
+            expiry.withLock { $0 = nil }
             if next.url != seen?.url { try order.checkIsOutside(host.log.directory) }
             var timeline: NewTimeline?
             if seen.map(ArchiveOpener.Login.init) != ArchiveOpener.Login(next) || order.isNew {
@@ -78,6 +90,7 @@ package final class ArchiveOperations: Sendable {
     ) throws -> NewTimeline? {
         try checkOwner(of: archive)
         if !order.isDryRun, seen?.pause == nil || order.isNew { try StoreProbe(archive.store, number: host.random()).run() }
+        expiry.withLock { $0 = archive.store.announcedExpiry }
         if let seen, !order.isNew {
             guard next.url != seen.url else { return nil }
             let original = try? ArchiveCatalog(try opener.open(seen, limits: Self.limits), seen, in: host.catalog)
@@ -94,6 +107,12 @@ package final class ArchiveOperations: Sendable {
                     .incomplete, "the store's archive cannot be continued: \(error)",
                     hint: "Give the archive's keys with --key-file. Or add --new to begin again with the log that the nodes have.")
             }
+        }
+        // The person has not seen what these limits would delete.
+        if timeline.hasAncestors, (order.retainAge ?? nil) != nil || (order.retainBytes ?? nil) != nil {
+            throw ArchiveRefusal(
+                .invalid, "the store has this cluster's archive, and a limit could delete old segments of it at once",
+                hint: "Set the URL first, and then the limits.")
         }
         if !order.isNew || order.isDryRun {
             try timeline.checkHidesNothing(

@@ -11,6 +11,8 @@ struct NewTimeline {
     private var continued: ArchiveSettings?
     /// The timelines that may have transactions which readers then no longer get.
     private var replaced: [TimelineID] = []
+    /// The transactions of a hole at the archive's beginning, after which it begins.
+    private var givenUp = GTIDSet()
     private let archive: ArchiveStore
     private let host: any ArchiveHost
 
@@ -33,13 +35,40 @@ struct NewTimeline {
         replaced.removeAll { $0 < oldest.id }
         guard let first else { return }
         var next = settings
-        // While this cluster was paused, the retention of the other one may have deleted the first segments.
         if first.firstIndex > settings.floor {
-            (next.floor, next.purged) = (first.firstIndex, try archive.open(first).segment.startState.executed)
-            (next.segmentCount, next.byteCount) = try catalog.tally()
+            // While this cluster was paused, the retention of the other one may have deleted the first segments. Otherwise they are a hole.
+            let isPurged = try newestFloor() ?? 0 >= first.firstIndex
+            let local = host.catalog.segment(beginningWith: host.firstLocalIndex)
+            if isPurged || first.firstIndex <= host.firstLocalIndex {
+                do throws(ArchiveError) {
+                    (next.floor, next.purged) = (first.firstIndex, try archive.open(first).segment.startState.executed)
+                } catch {
+                    // The floor stays, and the check names the hole.
+                    guard error.isDamage else { throw error }
+                }
+            } else if let local, local.firstIndex > settings.floor {
+                // The leader uploads the others again.
+                (next.floor, next.purged) = (local.firstIndex, local.startState.executed)
+            }
+            if !isPurged { givenUp = next.purged.subtracting(settings.purged).subtracting(host.snapshot.state.lost) }
+            if next.floor > settings.floor { (next.segmentCount, next.byteCount) = try catalog.tally() }
         }
         try take(next)
     }
+
+    /// The floor that the last writer of the store has archived; nil if that cannot be read.
+    private func newestFloor() throws(ArchiveError) -> UInt64? {
+        do throws(ArchiveError) {
+            guard let timeline = try archive.newestTimeline() else { return nil }
+            return try ArchiveCatalog(archive, timeline: timeline).openEnd().state()?.settings.archive?.floor
+        } catch {
+            guard error.isDamage else { throw error }
+            return nil
+        }
+    }
+
+    /// Whether it takes over segments.
+    var hasAncestors: Bool { continued != nil }
 
     /// Takes over the store's newest timeline, if its last entry is in the nodes' log, and no segment is missing in between.
     ///
@@ -83,6 +112,11 @@ struct NewTimeline {
     /// - Parameter left: the cluster's archive, if it is at another URL.
     /// - Throws: ``ArchiveRefusal`` with the transactions that readers would no longer get, if there are any.
     func checkHidesNothing(leaving left: ArchiveSettings? = nil, hint: String) throws {
+        guard givenUp.isEmpty else {
+            throw ArchiveRefusal(
+                .incomplete, "the archive's first segments are gone, so a new timeline gives up \(givenUp)",
+                hint: "Put the objects back from a copy. Or add --force to give them up.")
+        }
         let state = host.snapshot.state
         let earlier = continued == nil ? host.catalog.segment(beginningWith: host.firstLocalIndex)?.startState.executed : nil
         var hidden = try KeptTransactions(through: state, without: earlier ?? GTIDSet()).hidden(of: replaced, in: archive)

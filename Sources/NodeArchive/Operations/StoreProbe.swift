@@ -34,7 +34,7 @@ struct StoreProbe {
         guard try store.listAll(ListQuery(prefix: prefix, startAfter: names[0])).objects.map(\.name) == Array(names[1...]) else {
             throw ArchiveRefusal(
                 .store, "\(store.url) does not list new objects at once, in the order of their names, and from a given name on",
-                hint: "Use another store. Directory buckets of S3 cannot be used, and neither can a bucket with versions on SeaweedFS 4.18."
+                hint: "Use another store. Directory buckets of S3 cannot be used."
             )
         }
         guard try store.read(names[0], .suffix(4)).bytes == text.suffix(4) else {

@@ -33,7 +33,9 @@ struct ArchiveAPI: ArchiveBackend {
     func setArchive(_ change: ArchiveChange) async throws(AdminError) -> ArchiveAnswer {
         let order = try ArchiveOrder(change)
         _ = await proposer.waitForLevel(.five)
-        return try await changeArchive(.set(change)) { try $0.set(order) }
+        var answer = try await changeArchive(.set(change)) { try $0.set(order) }
+        answer.expiry = try? operate { $0.announcedExpiry }
+        return answer
     }
 
     func turnArchiveOff() async throws(AdminError) -> ArchiveAnswer { try await changeArchive(.off) { try $0.off() } }

@@ -56,6 +56,7 @@ struct ArchiveOverview {
         answer.publicKeys = reports.sorted { $0.key < $1.key }.compactMap(\.value.publicKeys).first {
             $0.count == settings.sealedKeys.count
         }
+        answer.accessKeyID = reports.values.filter { $0.writer != nil }.compactMap(\.accessKeyID).first
         (answer.checkAgeSeconds, answer.checkRate) = (writer?.checkAgeSeconds, settings.checkRate)
         answer.readTime = settings.findings.readAt.map(UnixTime.text)
         answer.deletionDenied = writer?.isDeletionDenied
@@ -148,7 +149,8 @@ struct ArchiveOverview {
         Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
             AlertAnswer(
                 code: .archiveDamaged, message: "\(names) cannot read a part of the archive: \(damage)",
-                hint: "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --old-key-file. Readers cannot pass "
+                hint:
+                    "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --old-key-file. Readers cannot pass "
                     + "it. The leader uploads it again if the nodes have it.")
         }
     }

@@ -41,6 +41,7 @@ struct ReportedArchive: Codable, Hashable, Sendable {
     var damagedIndex: UInt64?
     /// Of the keys that the node has, as `age1…`.
     var publicKeys: [String]?
+    var accessKeyID: String?
     /// Only from the leader.
     var writer: Writer?
 }
@@ -53,7 +54,7 @@ extension ReportedArchive {
         self.init(
             timeline: settings.timeline.id, reachesStore: report.reachesStore, failure: report.accessFailure?.message,
             damage: report.damage,
-            damagedIndex: report.damagedIndex, publicKeys: report.publicKeys)
+            damagedIndex: report.damagedIndex, publicKeys: report.publicKeys, accessKeyID: report.accessKeyID)
         guard let writing = report.writing else { return }
         let pending = parts.drop { $0.beganAt == 0 }
         let seconds = pending.first.map { now - min(now, $0.beganAt) } ?? 0

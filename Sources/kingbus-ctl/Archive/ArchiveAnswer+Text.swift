@@ -41,6 +41,7 @@ extension ArchiveAnswer {
         if deletionDenied == true { table.add(["deletion", "not allowed by the store, so purged segments stay there"]) }
         table.add(["when full", whenFull.map { "\($0)" } ?? Wording.absent])
         table.add(["encrypted", keys == 0 ? "no" : "yes, the cluster has \(Wording.count(keys, "key", "keys"))"])
+        if let accessKeyID { table.add(["access key", accessKeyID]) }
         for (place, key) in (publicKeys ?? []).enumerated() { table.add(["public key", key + (place == 0 ? " (encrypts)" : "")]) }
         if url?.hasPrefix("file:") != true {
             table.add(["credentials", hasCredentials ? "stored in the cluster" : "from each node's environment"])

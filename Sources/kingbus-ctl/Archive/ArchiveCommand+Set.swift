@@ -128,7 +128,11 @@ extension ArchiveCommand {
             }
             (change.keys, change.oldKeys, change.forgetKey) = (try keys(in: keyFile), try keys(in: oldKeyFile), forgetKey)
             guard try await isAllowed(change, client) else { return .success }
-            return try printArchive(try await client.changeArchive(.set(change)))
+            let answer = try await client.changeArchive(.set(change))
+            if let expiry = try answer.decoded(ArchiveAnswer.self).expiry {
+                warn("a rule of the bucket deletes objects (\(expiry)); set --retain-age to a shorter time, or the archive gets holes")
+            }
+            return try printArchive(answer)
         }
 
         /// The section of the credentials file that the URL names.

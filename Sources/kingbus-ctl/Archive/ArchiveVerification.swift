@@ -15,9 +15,11 @@ struct ArchiveVerification: Encodable {
     private(set) var holes: [ArchiveHoleAnswer]
     /// Damage whose transactions are not known, such as that of pieces.
     private(set) var problems: [String] = []
+    /// What other timelines have, and this one lacks.
+    private(set) var warnings: [String] = []
 
     enum CodingKeys: String, CodingKey {
-        case timeline, segments, holes, problems
+        case timeline, segments, holes, problems, warnings
         case gtidSet = "gtid_set"
     }
 
@@ -65,7 +67,12 @@ struct ArchiveVerification: Encodable {
     /// - Returns: the state after the last entry that can be read; nil if the last closed segment is damaged.
     private mutating func readEnd(of catalog: inout ArchiveCatalog) throws(ToolError) -> LogState? {
         let end: OpenEnd
-        do { end = try catalog.openEnd() } catch {
+        do throws(ArchiveError) {
+            end = try ArchiveInput.settledEnd(of: catalog, verifies: true).0
+            warnings = try end.hiddenTransactions().map {
+                "this timeline lacks \($0); to check that one, add timeline=\($0.timeline) to the URL"
+            }
+        } catch {
             guard error.isDamage else { throw ToolError(error) }
             // The walk finds a damaged segment again.
             if error.object.contains(catalog.timeline.id.piecesPrefix) { problems.append("\(error)") }
@@ -97,6 +104,7 @@ struct ArchiveVerification: Encodable {
         }
         for problem in problems { table.add(["damage", problem]) }
         if holes.isEmpty, problems.isEmpty { table.add(["holes", "none"]) }
+        for warning in warnings { table.add(["warning", warning]) }
         return table.text
     }
 }

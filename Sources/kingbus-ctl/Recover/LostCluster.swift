@@ -114,11 +114,17 @@ struct LostCluster: Sendable {
     }
 
     /// The transactions that were archived and are not missing, with those before the archive's first segment.
-    var transactions: GTIDSet { state.executed.subtracting(state.lost).subtracting(missing) }
+    var transactions: GTIDSet { state.executed.subtracting(state.skipped).subtracting(missing) }
+
+    /// The transactions before the archive's first segment, with those that the upstream had purged before the first contact.
+    var purged: GTIDSet { found.purged.union(state.lost).subtracting(state.skipped) }
 
     /// The settings that the new cluster gets.
     func settings(isDetached: Bool, login: RestoredLogin) -> RestoredSettings {
-        RestoredSettings(state.settings, archive: found, isDetached: isDetached, sealedCredentials: login.sealed, at: UInt64(time(nil)))
+        var archive = found
+        archive.url = login.completedURL ?? found.url
+        return RestoredSettings(
+            state.settings, archive: archive, isDetached: isDetached, sealedCredentials: login.sealed, at: UInt64(time(nil)))
     }
 
     /// Makes the data directory of the new cluster's only member.

@@ -25,8 +25,8 @@ struct RestoreReport {
         table.add(["last commit", cluster.lastCommit.map(Wording.time) ?? Wording.absent])
         table.add(["last entry", "\(state.index) of term \(state.term)"])
         table.add(["transactions", Wording.set("\(cluster.transactions)")])
-        let purged = cluster.found.purged.subtracting(state.lost)
-        for (label, set) in [("purged", purged), ("missing", cluster.missing), ("skipped", state.lost)] where !set.isEmpty {
+        let purged = cluster.purged
+        for (label, set) in [("purged", purged), ("missing", cluster.missing), ("skipped", state.skipped)] where !set.isEmpty {
             table.add([label, "\(set)"])
         }
         if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
@@ -164,8 +164,8 @@ struct RestoreReport {
         let state = cluster.state
         return Result(
             node: name, timeline: "\(cluster.timeline)", lastCommit: cluster.lastCommit.map(Wording.time), lastTerm: state.term,
-            lastIndex: state.index, gtidSet: "\(cluster.transactions)", purgedGTIDSet: "\(cluster.found.purged.subtracting(state.lost))",
-            missingGTIDSet: "\(cluster.missing)", skippedGTIDSet: "\(state.lost)", incompleteGTID: state.openRun?.gtid.map { "\($0)" },
+            lastIndex: state.index, gtidSet: "\(cluster.transactions)", purgedGTIDSet: "\(cluster.purged)",
+            missingGTIDSet: "\(cluster.missing)", skippedGTIDSet: "\(state.skipped)", incompleteGTID: state.openRun?.gtid.map { "\($0)" },
             hole: (cluster.hole ?? cluster.earlierHoles.first?.cause)?.description, detached: restored.isDetached, warnings: warnings,
             nextSteps: nextSteps, done: isDone)
     }

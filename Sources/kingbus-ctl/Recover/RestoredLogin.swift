@@ -9,6 +9,8 @@ import ObjectStore
 struct RestoredLogin {
     /// The new value of ``ArchiveSettings/sealedCredentials``; nil if the archived one stays.
     private(set) var sealed: [UInt8]? = []
+    /// The URL with the region and the endpoint of the credentials file, which the node does not get; nil without such a file.
+    private(set) var completedURL: String?
     /// Whether the key that is stored expires.
     private(set) var isTemporary = false
     /// What the user must do or know after the start. A second line is a command.
@@ -23,6 +25,8 @@ struct RestoredLogin {
         _ credentials: StoreCredentials?, at url: String, archived: ArchiveSettings?, isDetached: Bool, secretFile: String?
     ) throws(ClusterError) {
         guard let url = try? StoreURL(parsing: url), case .s3 = url.place else { return }
+        completedURL = credentials.flatMap { try? url.completed(by: $0) }?.description
+        let isSame = !isDetached && archived.flatMap { try? StoreURL(parsing: $0.url) }?.isSamePlace(as: url) == true
         if let credentials, let secretFile {
             do throws(NodeError) {
                 let sealer = try Sealer(file: secretFile, makesKey: false)
@@ -30,11 +34,12 @@ struct RestoredLogin {
             } catch { throw ClusterError(.failure, "\(error)") }
             isTemporary = credentials.sessionToken != nil
         } else if credentials != nil {
+            // The old secret file may be copied later, and then the archived key is better than none.
+            if isSame { sealed = nil }
             nextStep =
                 "There was no secret file to encrypt the access key with. Give it to the running node:\n"
                 + "kingbus-ctl archive set --credentials-file FILE"
         } else if let archived, !archived.sealedCredentials.isEmpty, url.namedLogin == nil {
-            let isSame = !isDetached && (try? StoreURL(parsing: archived.url))?.isSamePlace(as: url) == true
             if isSame { sealed = nil }
             nextStep =
                 (isSame

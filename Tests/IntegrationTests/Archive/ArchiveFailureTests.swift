@@ -145,8 +145,9 @@ extension IntegrationTests {
 
             // The original is lost, and the copy continues its history.
             await original.kill()
-            try await Command.succeed(ctl, ["archive", "resume", "--admin", copy.adminURL])
             try await Command.succeed(ctl, ["upstream", "start", "--admin", copy.adminURL])
+            try await Command.succeed(ctl, ["wait", "--gtid", try await archived.primary.executedGTIDSet(), "--admin", copy.adminURL])
+            try await Command.succeed(ctl, ["archive", "resume", "--admin", copy.adminURL])
             try await archived.write(megabytes: 2)
             let executed = try await archived.primary.executedGTIDSet()
             try await Command.succeed(ctl, ["wait", "--gtid", executed, "--for", "archive", "--admin", copy.adminURL])

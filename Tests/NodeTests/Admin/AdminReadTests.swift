@@ -11,8 +11,11 @@ import Testing
         #expect(
             reply.text == """
                 {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,\
-                "archive":{"archived_gtid_set":null,"bytes":0,"has_credentials":false,"interval":null,"keys":0,"lag_seconds":null,\
-                "nodes":[{"name":"n1","reaches_store":true,"reason":null}],"oldest_time":null,"pending_bytes":null,"purged_gtid_set":null,\
+                "archive":{"access_key_id":"k","alerts":[],"archived_gtid_set":null,"bytes":0,"check_age_seconds":1,"check_rate":2,\
+                "deletion_denied":false,"expiry":"e","has_credentials":false,\
+                "holes":[{"accepted":true,"first_index":3,"gtid_set":null,"reason":"r"}],"interval":null,"keys":0,"lag_seconds":null,\
+                "lost_gtid_set":"","nodes":[{"name":"n1","reaches_store":true,"reason":null}],"oldest_time":null,"pending_bytes":null,\
+                "public_keys":[],"purged_gtid_set":null,"read_time":"t",\
                 "reason":null,"retain_age":null,"retain_bytes":null,"segments":0,"state":"writing","timeline":null,"url":"file:///a",\
                 "when_full":"wait"},"cluster_id":"c1","commit_index":42,\
                 "executed_gtid_set":"u:1-5","feature_level":1,"gone_replicas":[{"address":"127.0.0.1","last_seen":"2026-01-31T10:20:30Z",\

@@ -89,6 +89,9 @@ enum AdminSamples {
         var answer = ArchiveAnswer(state: .writing)
         (answer.url, answer.whenFull) = ("file:///a", .wait)
         answer.nodes = [ArchiveAccess(name: "n1", reachesStore: true, reason: nil)]
+        (answer.lostGTIDSet, answer.publicKeys, answer.accessKeyID, answer.expiry) = ("", [], "k", "e")
+        (answer.checkAgeSeconds, answer.checkRate, answer.readTime, answer.deletionDenied) = (1, 2, "t", false)
+        (answer.holes, answer.alerts) = ([ArchiveHoleAnswer(firstIndex: 3, gtidSet: nil, reason: "r", accepted: true)], [])
         return answer
     }()
 

@@ -26,7 +26,7 @@ import Testing
 
     private static let rows: [Row] = [
         Row("nothing is new", .wait) { _ in },
-        Row("an idle cluster does not compare", .wait) { $0.now += 3_600_000 },
+        Row("an idle leader has just compared", .wait) { $0.now += 30_000 },
         Row("a new leader", .compare) { $0.progress = .init() },
         Row("a pause stops even a new timeline", .wait) { ($0.archive.pause, $0.firstLocalIndex) = (.newCluster, 110) },
         Row("a purge up to the first waiting segment", .wait) { $0.firstLocalIndex = 100 },

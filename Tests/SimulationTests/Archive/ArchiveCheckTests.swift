@@ -126,10 +126,10 @@ struct ArchiveCheckTests {
     @Test func `damage after a segment's first frame is found by reading all bytes, if there is a rate`() throws {
         try story(segmentSize: 1_500_000, rounds: 30) { story in
             try story.set { $0.checkRate = 0 }
-            let key = try #require(story.segments.first).key
-            let bytes = try #require(story.world.objects[key]).bytes
-            let second = try #require(bytes.ranges(of: [0x28, 0xB5, 0x2F, 0xFD]).dropFirst().first)
-            story.world.objects[key]?.bytes[second.upperBound + 12] ^= 1
+            let archive = try story.session.catalog(try story.settings).archive
+            let frames = try story.segments.flatMap { name in try archive.openFile(name).file.table.frames.map { (name.key, $0) } }
+            let (key, frame) = try #require(frames.first { $0.1.content.lowerBound >= 1_000_000 })
+            story.world.objects[key]?.bytes[Int(frame.stored.lowerBound) + 16] ^= 1
             story.world.objects[key]?.isSound = false
             try story.pass(20, afterDays: 31)
             #expect(story.world.totals["repairs"] == nil)

@@ -248,8 +248,8 @@ extension ArchiveSimulation {
             count("reported losses")
         }
         let archive = try archiver.opener.open(settings)
-        // This restore needs the first segment.
-        let end = settings.holes.isEmpty ? try restore(cluster, archive, id)?.end : try lastState(in: archive, id)
+        // This restore needs the first segment in the store, which may be in a hole, or purged and harmed.
+        let end = settings.holes.isEmpty && undeletable == nil ? try restore(cluster, archive, id)?.end : try lastState(in: archive, id)
         guard end?.chain == cluster.record.state?.chain else {
             throw Violation("a restore ends with entry \(end?.index ?? 0), and the log with \(cluster.record.chains.count)")
         }
