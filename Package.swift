@@ -145,7 +145,8 @@ let package = Package(
                 logging, nioCore, nioPosix, nioTLS,
             ]),
         // Writes the log to the archive, and opens the archive for the other parts.
-        module("NodeArchive", ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
+        module(
+            "NodeArchive", ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
         // The MySQL port: connections, dumps, binlog files and SQL.
         module(
             "NodeServing",

@@ -32,7 +32,8 @@ extension ArchiveStore {
                 guard name.firstIndex < indexes.upperBound, objects.count < limit || objects.last?.name.firstIndex == name.firstIndex else {
                     return objects
                 }
-                objects.append(ListedObject(name: name, byteCount: object.bytes, modifiedAt: object.modifiedAt, coldClass: object.coldClass))
+                objects.append(
+                    ListedObject(name: name, byteCount: object.bytes, modifiedAt: object.modifiedAt, coldClass: object.coldClass))
             }
             query.startAfter = page.next
         }
