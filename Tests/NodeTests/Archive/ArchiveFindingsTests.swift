@@ -67,5 +67,10 @@ import Testing
         var writing = ArchiveReport.Writing()
         writing.setGTIDs(at: end, Self.archive(holes: 10..<20))
         #expect(writing.archivedGTIDs == Self.gtids(1...9, 20...24, 28...50) && writing.lostGTIDs == end.lost)
+        var unknown = Self.archive()
+        unknown.findings.add(.init(indexes: 10..<20, gtids: nil, reason: "it is missing"))
+        _ = unknown.accept(holeAt: 10)
+        writing.setGTIDs(at: end, unknown)
+        #expect(writing.archivedGTIDs == nil)
     }
 }
