@@ -221,6 +221,9 @@ struct Flashback: ParsableCommand {
         undo.givesNewKeys = noPrimaryKey
         undo.hints = identity.hints
         undo.findsRows = target.url != nil
+        undo.comparesUndone = target.undone
+        // A node has checked this itself. It knows which later transactions it has undone before, or will undo next.
+        undo.refusesLaterChanges = target.rewind && target.whileSession == nil
         undo.stopsOnMissingRow = stopOnMissingRow
         undo.usesDefaults = useDefaults
         undo.writerZone = zone.writerTimeZone
@@ -246,6 +249,7 @@ struct Flashback: ParsableCommand {
                 }
             }
             undo.server = server
+            if target.apply != nil, !target.disableLogBin { try server?.checkIsPrimary() }
             if let server, target.apply != nil { undo.runs = try RunProgress.all(on: server) }
             undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
                 LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
@@ -331,6 +335,7 @@ struct Flashback: ParsableCommand {
         if check { return print(format == .json ? VerdictText.json(verdict) : VerdictText.text(verdict)) }
         for warning in verdict.warnings { logLine(.warning, warning) }
         for line in VerdictText.lines(verdict) { logLine(.error, line) }
+        if let advice = VerdictText.advice(verdict) { logLine(.error, advice) }
     }
 
     private func logLine(_ level: LogLevel, _ line: String) {

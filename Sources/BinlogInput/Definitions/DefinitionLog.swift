@@ -11,6 +11,8 @@ package struct DefinitionLog: Sendable {
     /// The new names of databases.
     private let rewrite: DatabaseRewrite
     private let mayIgnoreCase: Bool
+    /// Whether CREATE and DROP are left out in the databases that have the new names.
+    var ignoresNewCopies = false
     /// The place of each file, by its name from ``InputName/normal(_:)``.
     private var places: [String: FilePlace] = [:]
     /// The file that is being read, and its path.
@@ -53,6 +55,11 @@ package struct DefinitionLog: Sendable {
     ) -> Bool {
         guard let statement = TableStatement(orRebuild: query, isMariaDB: isMariaDB) else {
             if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) { take(trigger) }
+            return false
+        }
+        if ignoresNewCopies, ["CREATE", "DROP"].contains(StatementWords(query.query).first),
+            (statement.tables.map(\.database) + statement.databases).contains(where: rewrite.isNewName)
+        {
             return false
         }
         take(renamed(statement), at: offset, gtid: gtid())

@@ -27,18 +27,16 @@ package struct DefinitionWalk {
         }
     }
 
-    /// Gets the name of a file that is missing at the end of the log, and the size in bytes of the file before it. Returns copies of the
-    /// missing file and of all later ones; empty if it has none.
-    package typealias LaterFiles = (_ name: String, _ previousBytes: UInt64) -> [Source]
-
-    private var log: DefinitionLog
+    private(set) var log: DefinitionLog
+    /// How far the files reach that were read; nil if nobody asks.
+    package private(set) var reach: LogReach?
+    /// The files that were read although they are not sources, each with the file before it.
+    package private(set) var neighbours: [(path: String, after: String)] = []
     private let meter: ProgressMeter?
     /// The normal names of the files that were read.
     private var done: Set<String> = []
     /// The name of the next file, from the ROTATE event at the end of the last file; nil if there is no such event.
     private var nextFile: String?
-    /// The byte at which that event ends.
-    private var rotateEnd: UInt64 = 0
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
     /// The first reason why some statements are not known.
@@ -55,21 +53,11 @@ package struct DefinitionWalk {
     ///   - maxLaterBytes: The maximum number of bytes to read from the files after the last source. Only whole files are read.
     /// - Returns: The log, and a reason if files of the log are missing, damaged or not read.
     package static func read(
-        _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, laterFiles: LaterFiles? = nil, meter: ProgressMeter?
+        _ sources: [Source], into log: DefinitionLog, maxLaterBytes: UInt64 = .max, meter: ProgressMeter?
     ) -> (log: DefinitionLog, gap: String?) {
         var walk = DefinitionWalk(log: log, maxLaterBytes: maxLaterBytes, meter: meter)
-        for source in sources {
-            switch source {
-            case .copy(let path, let copy): walk.readFile(path, reading: copy)
-            case .directory(let path): walk.readDirectory(path)
-            case .archive(let archive): walk.readArchive(archive)
-            case .file(let path): walk.readSeries(of: path, among: sources)
-            }
-        }
-        if case .file(let path)? = sources.last { walk.readFollowing(path, among: sources) }
-        if let missing = walk.nextFile, let laterFiles {
-            for case .copy(let path, let copy) in laterFiles(missing, walk.rotateEnd) { walk.readFile(path, reading: copy, isInput: false) }
-        }
+        walk.read(sources)
+        walk.read(after: sources)
         return walk.end()
     }
 
@@ -92,10 +80,35 @@ package struct DefinitionWalk {
         return (walk.log, walk.gap)
     }
 
-    private init(log: DefinitionLog, maxLaterBytes: UInt64, meter: ProgressMeter?) {
+    init(log: DefinitionLog, maxLaterBytes: UInt64, reach: LogReach? = nil, meter: ProgressMeter?) {
+        self.reach = reach
         self.log = log
         laterBytes = maxLaterBytes
         self.meter = meter
+    }
+
+    /// Reads sources, and the files between them.
+    package mutating func read(_ sources: [Source]) {
+        for source in sources {
+            switch source {
+            case .copy(let path, let copy): readFile(path, reading: copy)
+            case .directory(let path): readDirectory(path)
+            case .archive(let archive): readArchive(archive)
+            case .file(let path): readSeries(of: path, among: sources)
+            }
+        }
+    }
+
+    /// Reads the later transactions of the server on which changes are undone. The statements that have made the tables to which
+    /// `--rewrite-db` leads are left out: these tables are copies, and do not replace the originals.
+    package mutating func readLater(_ sources: [Source]) {
+        log.ignoresNewCopies = true
+        read(sources)
+    }
+
+    /// Reads the files after the last source in its folder.
+    package mutating func read(after sources: [Source]) {
+        if case .file(let path)? = sources.last { readFollowing(path, among: sources) }
     }
 
     private mutating func end() -> (log: DefinitionLog, gap: String?) {
@@ -143,8 +156,9 @@ package struct DefinitionWalk {
     private mutating func readBetween(_ file: String, and next: String) {
         guard let end = NumberedName(ofFile: next)?.number, var between = Self.next(after: file) else { return }
         while let name = NumberedName(between), name.number < end, let following = name.next {
-            guard let file = InputName.existing(between) else { return reportGap("\(between) of the same binlog does not exist") }
-            readFile(file, isInput: false)
+            guard let found = InputName.existing(between) else { return reportGap("\(between) of the same binlog does not exist") }
+            neighbours.append((found, file))
+            readFile(found, isInput: false)
             between = following
         }
     }
@@ -158,12 +172,14 @@ package struct DefinitionWalk {
         if let segments = SegmentBounds.segments(behind: last) {
             for segment in segments.files {
                 guard takeLater(segment.path) else { return }
+                neighbours.append((segment.path, last))
                 readFile(segment.path, within: segments.bounds, isInput: false)
             }
             return
         }
         var next = Self.next(after: last)
         while let file = next.flatMap(InputName.existing), takeLater(file) {
+            neighbours.append((file, last))
             readFile(file, isInput: false)
             next = Self.next(after: file)
         }
@@ -185,6 +201,7 @@ package struct DefinitionWalk {
                 let segment = part.segment
                 guard done.insert(segment.path).inserted else { continue }
                 log.begin(segment.path)
+                reach?.take(previous: segment.startState.executed)
                 try read(ByteInput(path: segment.path, of: segment.file, size: segment.byteCount), within: .archive, part.timeIndex)
             }
         } catch { archive.earlierFailure.withLock { $0 = error } }
@@ -197,6 +214,7 @@ package struct DefinitionWalk {
     ) {
         guard done.insert(InputName.normal(path)).inserted else { return }
         log.begin(path)
+        if reach != nil, let base = SegmentBase(of: copy ?? path) { reach?.take(previous: base.executed) }
         nextFile = nil
         do throws(ToolError) { try read(ByteInput(path: copy ?? path, expands: true), within: bounds, timeIndex) } catch {
             nextFile = nil
@@ -212,7 +230,10 @@ package struct DefinitionWalk {
                 guard try take(header, &walk) else { return }
             } catch { throw walk.reader.damage(error.reason) }
             try walk.reader.finish(verifying: false)
-            try walk.skipMarks { _ in !log.history.awaitsRows }
+            try walk.skipMarks { mark in
+                if !log.history.awaitsRows { reach?.take(mark) }
+                return !log.history.awaitsRows
+            }
         }
     }
 
@@ -224,6 +245,7 @@ package struct DefinitionWalk {
             return true
         }
         nextFile = nil
+        try reach?.take(header, &walk)
         switch header.type {
         case .gtid, .anonymousGTID, .gtidTagged, .mariaDBGTID:
             identity.removeAll(keepingCapacity: true)
@@ -233,7 +255,6 @@ package struct DefinitionWalk {
         case .transactionPayload where log.history.awaitsRows: try takePayload(&walk)
         case .rotate where !header.flags.contains(.artificial) && walk.entry == nil:
             nextFile = try RotateEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).fileName.string
-            rotateEnd = walk.reader.offset + UInt64(header.eventLength)
         default: break
         }
         return true

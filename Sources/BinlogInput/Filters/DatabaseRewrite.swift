@@ -31,6 +31,9 @@ package final class DatabaseRewrite: Sendable {
 
     package var isEmpty: Bool { newNames.isEmpty }
 
+    /// Whether a database is only the destination of a rule.
+    func isNewName(_ database: String) -> Bool { newNames[database] == nil && newNames.values.contains(database) }
+
     /// The rules in the form of the option, sorted.
     package var rules: [String] { newNames.map { "\(Self.quoted($0))\(Self.arrow)\(Self.quoted($1))" }.sorted() }
 

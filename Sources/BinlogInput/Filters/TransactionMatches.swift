@@ -69,6 +69,18 @@ package struct TransactionMatches {
         latest = max(latest, time)
     }
 
+    /// What `--gtid` or `--since` selects and the input does not have; nil if all is found.
+    package var unfound: (option: String, reason: String)? {
+        let missing = Self.text(
+            (filter.included ?? GTIDSet()).subtracting(gtids).subtracting(filter.excluded ?? GTIDSet()),
+            (filter.includedMariaDB ?? MariaDBGTIDSet()).subtracting(mariaDBGTIDs).subtracting(filter.excludedMariaDB ?? MariaDBGTIDSet()))
+        if !missing.isEmpty { return ("--gtid", "\(missing) is in none of the inputs") }
+        guard filter.since != nil, !hasSelected, !hasTime else { return nil }
+        return (
+            "--since", earliest <= latest ? reasonsForNothing(isKnown: false).joined(separator: "; ") : "the inputs have no transaction"
+        )
+    }
+
     /// Notes for the user after everything was read.
     ///
     /// - Parameters:

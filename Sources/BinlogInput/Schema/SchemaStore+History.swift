@@ -16,13 +16,24 @@ extension SchemaStore {
         return DefinitionLog(today: Array(tables.values), rewrite: rewrite, hints: hints)
     }
 
+    private var firstLog: DefinitionLog { emptyLog.beginning(with: former.map { Array($0.tables.values) } ?? []) }
+
+    /// Follows the changes of the tables in the files that `read` gives to the walk. The walk also finds how far they reach.
+    package func follow<Value>(
+        selecting filter: TransactionFilter, meter: ProgressMeter?, _ read: (inout DefinitionWalk) throws(ToolError) -> Value
+    ) throws(ToolError) -> Value {
+        var walk = DefinitionWalk(log: firstLog, maxLaterBytes: .max, reach: LogReach(selecting: filter), meter: meter)
+        let value = try read(&walk)
+        monitor.locked { log = walk.log }
+        return value
+    }
+
     /// Reads all changes of the tables before the first table is looked up: see ``DefinitionWalk``.
     package func follow(
-        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max, laterFiles: DefinitionWalk.LaterFiles? = nil,
+        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max,
         meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
-        let first = emptyLog.beginning(with: former.map { Array($0.tables.values) } ?? [])
-        let (log, gap) = DefinitionWalk.read(sources, into: first, maxLaterBytes: maxLaterBytes, laterFiles: laterFiles, meter: meter)
+        let (log, gap) = DefinitionWalk.read(sources, into: firstLog, maxLaterBytes: maxLaterBytes, meter: meter)
         if let gap { logLine("\(gap): if tables were altered in it, values may get the wrong columns; put it beside the input") }
         monitor.locked { self.log = log }
     }

@@ -30,6 +30,14 @@ final class SeekableInput {
         self.init(input, copy, readPath: readPath)
     }
 
+    /// Takes a copy of a part of a server's file.
+    init(path: String, copy: consuming SeekableFile) {
+        self.path = path
+        readPath = copy.descriptorPath
+        (isSingleSegment, bounds, timeIndex, progress) = (false, nil, nil, EntryProgress())
+        file = consume copy
+    }
+
     convenience init(_ input: InputFile, archived: ArchivedCopy) {
         self.init(input, SeekableFile(archived), readPath: input.path)
         self.archived = archived

@@ -1,11 +1,41 @@
 import BinlogInput
 import Common
+import MySQLClient
 import Terminal
 
 /// The two passes over the inputs.
 extension Undo {
     /// Finds out what is to be undone, and whether that is possible.
+    ///
+    /// With a ``server``, the planner also gets all that this server has executed after the inputs, as transactions that are kept.
     func examine(_ inputs: [String]) throws(ToolError) -> (plan: Plan, verdict: Verdict) {
+        // --old-schema and positions refer to the first file.
+        guard inputs.count == 1, schema?.former == nil, startPosition == 0, stopPosition == nil,
+            var input = try ServerInput(inputs[0], selecting: transactions, passwordFile: passwordFile, known: server?.credentials)
+        else {
+            var found = try examine(inputs, credentials: nil)
+            let unlogged = try unloggedStatements(for: found.verdict)
+            // Standard input and pipes cannot be read again.
+            if !unlogged.isEmpty, inputs.allSatisfy({ InputKind.isReadableTwice($0) || InputKind(of: $0) == .server }) {
+                found = try examine(inputs, credentials: nil, assuming: unlogged)
+            }
+            return (found.plan, found.verdict)
+        }
+        while true {
+            var found = try examine([input.argument], credentials: input.credentials)
+            if found.needsEarlierFiles, input.addEarlierFiles() { continue }
+            if found.needsEarlierFiles, let advice = input.advice { found.verdict.warn(advice) }
+            return (found.plan, found.verdict)
+        }
+    }
+
+    /// - Parameters:
+    ///   - credentials: the login for an input that is a server; nil to look for it.
+    ///   - unlogged: statements that the server has executed last, and that are in no binlog.
+    /// - Returns: also whether the files before the inputs might change the result.
+    private func examine(
+        _ inputs: [String], credentials: Credentials?, assuming unlogged: [String] = []
+    ) throws(ToolError) -> (plan: Plan, verdict: Verdict, needsEarlierFiles: Bool) {
         // Some obstacles are found only when rows are reversed. So this is done once without an output, by threads that follow the
         // preflight.
         let findings = Findings()
@@ -15,6 +45,7 @@ extension Undo {
         for warning in warnings { preflight.planner.verdict.warn(warning) }
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
+        inputOptions.credentials = credentials
         inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.
@@ -23,7 +54,12 @@ extension Undo {
         inputOptions.logLine = logLine
         let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder)
         if let schema {
-            try followDefinitions(in: inputs, files, schema)
+            preflight.later = try followDefinitions(in: inputs, files, schema)
+            for statement in unlogged {
+                schema.assume(statement)
+                preflight.planner.verdict.warn(
+                    "no binlog has the change from --old-schema to today's table, so this is assumed: \(statement)")
+            }
         } else if !rows.conditions.isEmpty {
             // The threads select rows while the preflight is still reading. All passes must select the same rows, by the same names.
             let firstMeter = definitionMeter(of: InputKind.byteCount(of: inputs, archives))
@@ -44,7 +80,9 @@ extension Undo {
                 let stop = place == inputs.count - 1 ? stopPosition : nil
                 try preflight.read(input, from: place == 0 ? startPosition : 0, to: stop, files)
             }
+            try preflight.readLater()
             try preflight.end()
+            if findsRows, !comparesRows || comparesUndone { try preflight.checkIsFound() }
             try checkNames(undone: preflight.planner.undone)
         } catch {
             threads.stop()
@@ -89,7 +127,10 @@ extension Undo {
         if verdict.transactionCount > 0 {
             for warning in Cascades.warnings(of: undone.emptied, keepsLaterRows: plan.keepsLaterRows, schema) { verdict.warn(warning) }
         }
-        return (plan, verdict)
+        // The tables of an online schema change are recognised by the statements that have created them.
+        let mayBeCopy = undone.firstChanges.contains { $0.table.hasPrefix("_") || $0.table.hasPrefix("lhmn_") }
+        let lacksDefinition = verdict.blockers.contains { $0.needsSchema || $0.reason.contains("--rows-copied") }
+        return (plan, verdict, preflight.lacksPrepare || mayBeCopy || lacksDefinition)
     }
 
     /// The earlier runs of the same `--apply` that may have to be continued; nil if there are none.
@@ -105,23 +146,14 @@ extension Undo {
     }
 
     /// Finds out how the schema's tables were altered.
-    private func followDefinitions(in inputs: [String], _ files: SeekableInputs, _ schema: SchemaStore) throws(ToolError) {
+    private func followDefinitions(in inputs: [String], _ files: SeekableInputs, _ schema: SchemaStore) throws(ToolError) -> LaterLog {
         let meter = definitionMeter(of: InputKind.byteCount(of: inputs, archives))
         defer { meter?.end() }
         files.meter = meter
         schema.hints = hints
-        var copies: SeekableInputs?
-        let laterFiles: DefinitionWalk.LaterFiles = { name, previousBytes in
-            guard let server, let url = server.binlog(from: name, afterFileOf: previousBytes) else { return [] }
-            var options = InputOptions(tool: "flashback")
-            options.credentials = server.credentials
-            options.readsAll = true
-            copies = SeekableInputs(options, temporaryFolder: temporaryFolder)
-            // The user may lack the privilege. The file is then reported as missing.
-            return (try? copies?.definitionSources(of: [url])) ?? []
-        }
-        schema.follow(try files.definitionSources(of: inputs), laterFiles: laterFiles, meter: meter, logLine: logLine)
-        withExtendedLifetime(copies) {}
+        if let server { return try followDefinitions(in: inputs, files, schema, upTo: server, meter: meter) }
+        schema.follow(try files.definitionSources(of: inputs), meter: meter, logLine: logLine)
+        return LaterLog()
     }
 
     /// Checks that the names in `--where` and `--rewrite-db` are in the inputs, and that no table is undone which the user meant to leave out.

@@ -79,7 +79,10 @@ extension Preflight {
     ) {
         planner.unlistTransaction()
         let isKept = planner.transaction.isKept
+        // Only the inputs can select a transaction. It stays undecided, so the user is asked for the file with its XA COMMIT.
+        if isInLater, isCommitted, xa.prepared[xid]?.isWanted == true { return }
         guard let run = xa.prepared.removeValue(forKey: xid) else {
+            if isCommitted, hasSelected { lacksPrepare = true }
             // After an XA ROLLBACK there is nothing to undo, unless the transaction continues in the cluster.
             guard !isKept, isCommitted || options.mustBeTail || options.rewinds else { return }
             return planner.block(

@@ -19,7 +19,18 @@ struct Preflight: ~Copyable {
     var split: SplitState?
     /// Whether the current file has events of a transaction whose beginning was not read, and this was judged.
     var hasTakenRest = false
-    private var matches: TransactionMatches
+    /// What the target has executed besides the inputs.
+    var later = LaterLog()
+    /// Whether the current file is one of ``later``. None of its transactions is selected.
+    var isInLater = false
+    /// Whether an XA transaction that matters was prepared before the inputs.
+    var lacksPrepare = false
+    /// Whether a change after the selected transactions was refused: see ``Undo/refusesLaterChanges``.
+    var hasRefusedLater = false
+    private(set) var hasSelected = false
+    /// Whether the open transaction is left to ``later``. A node's log has got it after its definitions were read.
+    private var isLeftOut = false
+    private(set) var matches: TransactionMatches
     /// The last input, if it is a file that may have others beside it.
     private var lastFile: String?
     /// Counts the bytes that were read.
@@ -53,6 +64,7 @@ struct Preflight: ~Copyable {
             if stop != nil { self.stop = 0 }
             return goesOn
         }
+        try readNeighbours(after: input, inputs)
     }
 
     /// Judges what can be judged only after the last input.
@@ -60,6 +72,8 @@ struct Preflight: ~Copyable {
         abandonSplit(before: nil)
         try checkUndecidedXA()
         takeDefinitions(before: nil)
+        if later.isComplete, !options.mustBeTail { order.nextFile = nil }
+        if let warning = later.warning { planner.verdict.warn(warning) }
         planner.end(order)
         // With --not-in, the filter is not the user's.
         guard !options.mustBeTail else { return }
@@ -88,7 +102,7 @@ struct Preflight: ~Copyable {
     /// Reads one file.
     ///
     /// - Returns: Whether the log continues in the next file.
-    private mutating func read(_ file: SeekableInput) throws(ToolError) -> Bool {
+    mutating func read(_ file: SeekableInput) throws(ToolError) -> Bool {
         let path = file.path
         if file.isSingleSegment {
             planner.verdict.warn(
@@ -109,7 +123,7 @@ struct Preflight: ~Copyable {
         hasTakenRest = false
         order.begin(path)
         let goesOn = try readEvents(&walk, input)
-        if walk.reader.offset < start {
+        if !isInLater, walk.reader.offset < start {
             throw ToolError(.usage, file: path, offset: walk.reader.offset, "the file ends before --start-position \(start)")
         }
         if walk.payloadLeft > 0, let entry = walk.entry { throw walk.reader.damage("the file ends inside entry \(entry.header.index)") }
@@ -120,7 +134,7 @@ struct Preflight: ~Copyable {
             planner.block(
                 at: planner.transaction.begin, input, "the file ends inside the transaction, which may not have been committed")
         }
-        if file.bounds == nil {
+        if file.bounds == nil, !isInLater || !file.isCopy {
             do throws(CodecError) {
                 if let warning = try order.end(at: walk.reader.offset) { planner.verdict.warn(warning) }
             } catch { throw ToolError(.failure, file: path, error.reason) }
@@ -132,7 +146,7 @@ struct Preflight: ~Copyable {
     }
 
     private mutating func readEvents(_ walk: inout FileWalk, _ input: PlannedInput) throws(ToolError) -> Bool {
-        var isBeforeStart = start > 0
+        var isBeforeStart = start > 0 && !isInLater
         while !walk.isAtCommittedEnd {
             if !isBeforeStart {
                 try takePlain(&walk, input)
@@ -153,7 +167,7 @@ struct Preflight: ~Copyable {
             let offset = walk.reader.offset
             try walk.reader.finish(verifying: true)
             // A rewind also needs the XA PREPARE of a transaction that is kept.
-            if header.type == .transactionPayload, !planner.transaction.isKept || !planner.undone.isEmpty || options.rewinds {
+            if header.type == .transactionPayload, !isLeftOut, !planner.transaction.isKept || !planner.undone.isEmpty || options.rewinds {
                 try takePayload(header, at: offset, input)
             }
             if xa.committed != nil { try checkCommittedXA(input) }
@@ -170,7 +184,8 @@ struct Preflight: ~Copyable {
         // After the first change that is undone, each later one may be a conflict. A rewind looks into compressed transactions that are kept.
         // Entries without transactions are read, because a block of the plan may continue after them.
         guard planner.undone.isEmpty, !options.rewinds, !options.mustBeTail, mark.times != nil,
-            order.seen.intersection(mark.gtids).isEmpty, matches.takeUnselected(mark)
+            later.copy?.gtids.intersection(mark.gtids).isEmpty != false, order.seen.intersection(mark.gtids).isEmpty,
+            matches.takeUnselected(mark)
         else { return false }
         order.take(new: mark.gtids)
         return true
@@ -230,11 +245,12 @@ struct Preflight: ~Copyable {
         if let begun { begin(begun, &walk, input) }
         if isEnd {
             walk.endTransaction()
-            try order.take(walk.transaction?.gtid)
+            if !isLeftOut { try order.take(walk.transaction?.gtid) }
         }
         if order.isOpening, walk.bounds == nil { try order.open(header, walk.reader.head, endsTransaction: isEnd) }
         if header.type == .previousGTIDs, action == .outside { try takePrevious(&walk, input) }
-        guard action != .outside else { return true }
+        guard action != .outside, !isLeftOut else { return true }
+        if options.refusesLaterChanges, try Self.changesTables(header, walk) { refuseLater(input) }
         if try takeXA(header, walk.reader.head, at: walk.reader.offset, walk.reader.checksum, input) {
             if isEnd { try endXA(at: walk.reader.offset + UInt64(header.eventLength), input) }
         } else if planner.transaction.isKept, planner.undone.isEmpty {
@@ -255,8 +271,11 @@ struct Preflight: ~Copyable {
             let start = walk.reader.offset
             var cursor = EventCursor(walk.reader.ahead.extracting(0..<plain.byteCount))
             do throws(CodecError) {
-                try order.take(head.gtid)
-                try planner.takePlain(&cursor, at: start, input)
+                if !isLeftOut {
+                    if options.refusesLaterChanges { refuseLater(input) }
+                    try order.take(head.gtid)
+                    try planner.takePlain(&cursor, at: start, input)
+                }
             } catch {
                 var damage = walk.reader.damage(error.reason, at: start + UInt64(cursor.start))
                 if error.code == .unsupported { damage.code = .failure }
@@ -279,9 +298,12 @@ struct Preflight: ~Copyable {
     /// Begins a transaction, and decides whether it is wanted.
     mutating func begin(_ head: TransactionHead, _ walk: inout FileWalk, _ input: PlannedInput) {
         let offset = walk.reader.offset
-        let isInPart = offset >= start && offset < stop ?? .max && options.transactions.wantsOrigin(of: head)
+        isLeftOut = !isInLater && !options.mustBeTail && head.gtid.map { later.copy?.gtids.contains($0) == true } == true
+        let isOfInputs = !isInLater && !isLeftOut
+        let isInPart = isOfInputs && offset >= start && offset < stop ?? .max && options.transactions.wantsOrigin(of: head)
         let isWanted = isInPart && options.transactions.wants(head.gtid, mariaDB: head.mariaDBGTID)
-        matches.take(head, isSelected: isWanted)
+        if isOfInputs { matches.take(head, isSelected: isWanted) }
+        if isWanted { hasSelected = true }
         planner.findRun()
         let isLater = planner.runs?.isAfterUnfinished == true
         var next = Transaction(

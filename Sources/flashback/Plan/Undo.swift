@@ -32,12 +32,16 @@ struct Undo {
     var writerZone: WriterZone?
     /// Whether rows are compared on a server. They are then found by the names of columns, also if ``output`` is a binlog.
     var comparesRows = false
+    /// Whether they are compared with what they were before the changes.
+    var comparesUndone = false
     /// Whether the work is done on a server, and stops at a row that is missing there.
     var findsRows = false
     /// Whether the undone transactions must be the last ones of the binlog, and no transaction that is kept may depend on them.
     var mustBeTail = false
     /// Whether the plan is for a ``Rewind``, which also handles triggers and prepared XA transactions.
     var rewinds = false
+    /// Whether a ``Rewind`` is refused if the server has changed rows or tables after the selected transactions.
+    var refusesLaterChanges = false
     /// Whether an XA transaction counts as committed at its XA PREPARE.
     var commitsPreparedXA = false
     /// Only transactions that begin at this byte of the first file or after it are undone.

@@ -14,6 +14,19 @@ enum VerdictText {
         return verdict.blockers.map(line) + (untold > 0 ? ["and \(untold) more that cannot be undone"] : [])
     }
 
+    /// The last line of a refusal, which names the ways on; nil if all can be undone.
+    static func advice(_ verdict: Verdict) -> String? {
+        let restore =
+            "restore a backup to the moment before the accident with kingbus-ctl pitr, and copy the rows from there (docs/recovery.md)"
+        return switch verdict.outcome {
+        case .reversible: nil
+        case .undecidable: "nothing is undone: give what the lines above ask for, such as --schema or --old-schema; or \(restore)"
+        case .irreversible:
+            "nothing is undone: to undo the rest, leave these changes out with --exclude-gtid or --exclude-table; to get their rows back, "
+                + restore
+        }
+    }
+
     static func text(_ verdict: Verdict) -> String {
         var lines = ["\(verdict.outcome.rawValue): \(verdict.transactionCount) transactions, \(verdict.rowEventCount) row events"]
         lines += verdict.warnings.map { "warning: \($0)" }

@@ -52,7 +52,11 @@ struct Rewind {
         try Self.prepareSession(of: target)
         undo.schema = try target.schema(undo.rewrite) { [logLine] in logLine(.warning, $0) }
         let grants = try target.grants()
-        let work = try check(undo, inputs, grants)
+        // The plans for earlier XA transactions are of single files, which the server's binlog does not continue.
+        var whole = undo
+        if undo.refusesLaterChanges { whole.server = target }
+        undo.refusesLaterChanges = false
+        let work = try check(whole, inputs, grants)
         for ended in work.plan.endedXA { _ = try changes(of: ended, grants) }
 
         for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }

@@ -1,0 +1,42 @@
+import Common
+
+/// A table that has other columns today than in `--old-schema`, although no statement of the log has changed it.
+package struct UnloggedChange {
+    package let today: TableSchema
+    /// The names of the columns. One of the lists is empty.
+    package let added: [String]
+    package let dropped: [String]
+}
+
+extension SchemaStore {
+    /// The tables that have only got columns, or only lost some. Other differences do not show which column has become which.
+    package var unloggedChanges: [UnloggedChange] {
+        guard let former, let history else { return [] }
+        return tables.compactMap { name, today in
+            guard let old = former.table(name)?.columns.map(\.name),
+                !history.hasChanged(database: name.database, table: name.table, since: 0)
+            else { return nil }
+            let new = today.columns.map(\.name)
+            let (added, dropped) = (new.filter { !old.contains($0) }, old.filter { !new.contains($0) })
+            guard added.isEmpty != dropped.isEmpty, new.filter(old.contains) == old.filter(new.contains) else { return nil }
+            return UnloggedChange(today: today, added: added, dropped: dropped)
+        }
+    }
+
+    /// Adds a statement that the server has executed without logging it, after all that the log has.
+    package func assume(_ statement: String) {
+        // A QUERY event without a time and a default database. Its only status variable, Q_CHARSET_CODE, names utf8mb4.
+        let status: [UInt8] = [4, 45, 0, 45, 0, 45, 0]
+        var body = [UInt8](repeating: 0, count: 11)
+        body.append(littleEndian: UInt16(status.count))
+        body += status + [0] + Array(statement.utf8)
+        var event: [UInt8] = [0, 0, 0, 0, EventType.query.rawValue, 0, 0, 0, 0]
+        event.append(littleEndian: UInt32(EventHeader.byteCount + body.count))
+        event += [UInt8](repeating: 0, count: EventHeader.byteCount - event.count) + body
+        let bytes = event
+        monitor.locked {
+            log?.begin("the difference to --old-schema")
+            do { log?.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), isMariaDB: false, at: 0, gtid: nil) } catch {}
+        }
+    }
+}

@@ -1,0 +1,105 @@
+import BinlogInput
+import BinlogReader
+import Common
+import MySQLClient
+import MySQLWire
+
+/// The binlog files of a server. Each question has a connection of its own, because a dump uses its connection up.
+struct BinlogServer {
+    /// What the first events of a file show.
+    struct Head {
+        /// The header of its FORMAT_DESCRIPTION event, which has the time at which the file was begun.
+        var format: EventHeader?
+        /// What was executed before the file, on MySQL and on MariaDB.
+        var previous = GTIDSet()
+        var position = MariaDBGTIDPosition()
+        /// MariaDB's last transaction of each server in each domain.
+        var state: [MariaDBGTID] = []
+    }
+
+    private final class Source: ByteSource {
+        private let stream: DumpStream
+
+        init(_ stream: DumpStream) { self.stream = stream }
+
+        func read(at offset: UInt64, into space: UnsafeMutableRawBufferPointer) throws(ToolError) -> Int {
+            do throws(ClientError) { return try stream.read(into: space) } catch { throw ToolError(error) }
+        }
+    }
+
+    let credentials: Credentials
+
+    private func connect() throws(ClientError) -> MySQLConnection {
+        var options = MySQLConnection.Options()
+        options.programName = "flashback"
+        return try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
+    }
+
+    /// The files, the oldest one first. This needs the privilege REPLICATION CLIENT.
+    func files() throws(ToolError) -> [(name: String, byteCount: UInt64)] {
+        let list: ResultSet
+        do throws(ClientError) { list = try connect().query("SHOW BINARY LOGS") } catch { throw ToolError(error) }
+        return list.rows.indices.map { (list.text(row: $0, column: 0) ?? "", list.text(row: $0, column: 1).flatMap { UInt64($0) } ?? 0) }
+    }
+
+    /// Reads events up to the end of the binlog. This needs the privilege REPLICATION SLAVE.
+    ///
+    /// - Parameter take: gets each event with the name of its file. It must finish the event, and returns whether to go on.
+    func read(
+        from start: DumpRequest.Start, _ take: (EventHeader, inout FileWalk, _ file: String) throws -> Bool
+    ) throws(ToolError) {
+        let address = "mysql://\(HostPort(host: credentials.url.host, port: credentials.url.port))"
+        do {
+            let stream = try DumpStream(DumpRequest(start, follows: false), on: try connect())
+            while let file = try stream.nextFile()?.file {
+                let input = ByteInput(path: "\(address)/\(file)", source: Source(stream), hasGaps: true)
+                var walk = FileWalk(reader: try EventReader(input), bounds: nil)
+                while let header = try walk.reader.next() {
+                    _ = try walk.place(header)
+                    guard try take(header, &walk, file) else { return }
+                }
+            }
+        } catch let error as ClientError {
+            throw ToolError(error)
+        } catch { throw error as? ToolError ?? ToolError(.damaged, file: address, "\(error)") }
+    }
+
+    func head(of file: String) throws(ToolError) -> Head {
+        var head = Head()
+        try read(from: .beginning(of: file)) { header, walk, _ in
+            let checksum = walk.reader.checksum
+            switch header.type {
+            case .formatDescription: head.format = header
+            case .previousGTIDs:
+                try walk.loadWhole()
+                head.previous = try PreviousGTIDsEvent(decoding: walk.reader.head, checksum: checksum).gtidSet()
+                return false
+            case .gtidList:
+                try walk.loadWhole()
+                let list = try GTIDListEvent(decoding: walk.reader.head, checksum: checksum)
+                head.position = list.position
+                for index in 0..<list.count { head.state.append(list[index]) }
+                return false
+            // MariaDB's START_ENCRYPTION event is before its list.
+            default: if walk.eventCount > 3 { return false }
+            }
+            try walk.reader.finish(verifying: false)
+            return true
+        }
+        return head
+    }
+
+    /// The place of the last file whose head meets a condition; 0 if there is none. All files before that one must meet it, too.
+    func lastFile(of names: [String], where isEarly: (Head) -> Bool) throws(ToolError) -> Int {
+        var (low, high) = (0, names.count - 1)
+        while low < high {
+            let middle = (low + high + 1) / 2
+            if isEarly(try head(of: names[middle])) { low = middle } else { high = middle - 1 }
+        }
+        return low
+    }
+}
+
+extension DumpRequest.Start {
+    static func beginning(of file: String) -> Self { .file(file, position: UInt64(BinlogMagic.byteCount)) }
+}
