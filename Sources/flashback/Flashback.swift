@@ -221,6 +221,7 @@ struct Flashback: ParsableCommand {
         undo.givesNewKeys = noPrimaryKey
         undo.hints = identity.hints
         undo.findsRows = target.url != nil
+        if target.apply != nil, !target.rewind { undo.mode = .apply }
         undo.stopsOnMissingRow = stopOnMissingRow
         undo.usesDefaults = useDefaults
         undo.writerZone = zone.writerTimeZone

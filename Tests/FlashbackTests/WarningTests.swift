@@ -29,30 +29,7 @@ import Testing
         mutating func finish() {}
     }
 
-    @Test("a warning is expected for an ENUM that is set to the value of an error and for the last FLOAT(M,D), and in no other case")
-    func expected() throws {
-        var script = BinlogScript()
-        script.begin()
-        script.table(1, "t", [.tiny("id"), .enumeration("e", ["a", "b"]), .float("x")])
-        func row(_ label: UInt8, _ number: Float) -> [UInt8] {
-            [1, label] + withUnsafeBytes(of: number.bitPattern.littleEndian) { [UInt8]($0) }
-        }
-        script.rows(.deleteRows, 1, isLast: false, columnCount: 3, [row(0, 999_999.99), row(0, 1), row(1, 1e5), row(2, 1e6)])
-        script.rows(.updateRows, 1, isLast: false, columnCount: 3, [row(0, 1), row(0, 2), row(0, 1e6), row(1, 1), row(1, 1), row(0, 1e6)])
-        script.rows(.writeRows, 1, columnCount: 3, [row(0, 1e6)])
-        script.commit()
-        let definition = "CREATE TABLE shop.t (id tinyint, e enum('a','b'), x float(8,2), PRIMARY KEY (id))"
-        let tables = try TableSchema.tables(parsing: Array(definition.utf8))
-        var undo = Undo()
-        undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
-        let folder = try TemporaryFolder()
-        let counts = CountingOutput.Counts()
-        let plan = try undo.examine([folder.write(script.bytes)]).plan
-        try undo.walk(plan, CountingOutput(counts: counts) { row, table in table.expectedWarnings(of: row) })
-        #expect(counts.all.reversed() == [2, 1, 0, 1, 0, 2, 0, 0])
-    }
-
-    @Test("a warning is expected for each literal in a charset that MySQL is going to remove")
+    @Test("the writer counts each literal in a charset that MySQL is going to remove")
     func charsets() throws {
         let macce: UInt8 = 38
         var script = BinlogScript()

@@ -25,6 +25,9 @@ package struct RowFilter: Sendable {
         self.conditions = conditions
     }
 
+    /// Whether it selects some changes of a table, and not others.
+    package var selectsRows: Bool { !changes.isEmpty || !conditions.isEmpty }
+
     /// Whether everything is selected.
     package var isEmpty: Bool {
         databases.isEmpty && tables.isEmpty && excludedDatabases.isEmpty && excludedTables.isEmpty && changes.isEmpty

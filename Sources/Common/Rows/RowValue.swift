@@ -28,6 +28,12 @@ public struct RowValue: BitwiseCopyable, ~Escapable {
     @inline(__always)
     package var raw: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: start, count: count) }
 
+    /// The bytes as a row image has them, with their length in front if the type has one; empty for NULL.
+    package var encoded: UnsafeRawBufferPointer {
+        let lengthBytes = isNull ? 0 : max(0, -Int(column.pointee.layout))
+        return UnsafeRawBufferPointer(start: start - lengthBytes, count: count + lengthBytes)
+    }
+
     /// Which column of the table it is, from 0.
     public var columnIndex: Int { column.pointee.index }
     public var kind: ColumnKind { column.pointee.kind }

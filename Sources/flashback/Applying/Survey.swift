@@ -12,6 +12,10 @@ final class Survey {
     fileprivate(set) var keylessDeletions: [TableName: (transactions: UInt64, last: UInt64, rows: UInt64)] = [:]
     /// Whether foreign keys may have changed other rows without row events.
     fileprivate(set) var mayHideCascades = false
+    /// Whether some rows were changed with `foreign_key_checks=0`.
+    fileprivate(set) var hasUncheckedRows = false
+    /// The number of statements with rows that are to be undone. One statement changes a row only once.
+    fileprivate(set) var statementCount: UInt64 = 0
     /// The tables whose columns have no names.
     fileprivate(set) var namelessTables: Set<TableName> = []
     /// A SHA-256 that identifies the changes. It covers the rows, time, server and transaction of each change, from the last change to the
@@ -19,7 +23,11 @@ final class Survey {
     fileprivate(set) var identity: [UInt8] = []
 
     /// The identity as text.
-    var run: String { identity.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+    var run: String { Self.text(identity) }
+    /// The name of a repair of the same changes.
+    var repairRun: String { Self.text(identity.withUnsafeBytes { sha256($0.bytes) }) }
+
+    private static func text(_ digest: [UInt8]) -> String { digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 }
 
 extension RowsEvent.Action {
@@ -37,6 +45,7 @@ extension RowsEvent.Action {
 struct SurveyOutput: ReversedOutput, ~Copyable {
     private let survey: Survey
     private var isInTransaction = false
+    private var isNewStatement = false
     /// Whether rows were read whose GTID event was not read yet. Events are read backwards, so the GTID event comes after the rows.
     private var isUnnamed = false
     private var knownPlan: RowPlan?
@@ -51,7 +60,7 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
     static var takesMigratedRows: Bool { false }
 
     mutating func enter(_ format: FileFormat) { knownPlan = nil }
-    mutating func beginStatement() {}
+    mutating func beginStatement() { isNewStatement = true }
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() {}
 
@@ -61,6 +70,9 @@ struct SurveyOutput: ReversedOutput, ~Copyable {
         if !isInTransaction { survey.transactionCount += 1 }
         isInTransaction = true
         isUnnamed = true
+        if isNewStatement { survey.statementCount += 1 }
+        isNewStatement = false
+        if plan.event.flags.contains(.noForeignKeyChecks) { survey.hasUncheckedRows = true }
         let earlierCount = survey.rowCount
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() { survey.rowCount += 1 }

@@ -1,65 +1,113 @@
 import Common
+import MySQLClient
 import MySQLWire
 
-/// Checks whether changes can be undone in the target's tables.
+/// What the target says about the tables of a ``Survey``.
 struct TargetTables {
     /// Why changes cannot be undone; one line for each table.
     private(set) var obstacles: [String] = []
-    /// The statements that would fire a trigger, for each table with such statements.
-    private(set) var triggered: [TableName: Set<String>] = [:]
+    private(set) var tables: [TableName: TargetTable] = [:]
+    /// The tables in which the undoing would fire a trigger.
+    private(set) var triggered: [TableName] = []
+    /// Whether the user sees all tables, and so all foreign keys.
+    let knowsForeignKeys: Bool
+    /// Whether no row may lose its parent. Otherwise the rows return to a state that they had, in which some may have been without one.
+    var guardsForeignKeys = false
 
     /// Queries the target.
     ///
-    /// - Parameters:
-    ///   - tables: With the names of their columns in the binlog.
-    ///   - changes: Whether they are changed, and not only read.
-    init(_ tables: [TableName: Set<String>], on target: Target, changes: Bool) throws(ToolError) {
-        for (name, columns) in tables.sorted(by: { $0.key < $1.key }) {
-            if let reason = try Self.obstacle(name, columns, on: target, changes: changes) {
-                obstacles.append("\(name.quoted) \(reason.text)\(reason.advice)")
-            } else if changes, let trigger = try Self.triggers(of: name, on: target).first {
-                obstacles.append(
-                    "\(name.quoted) has triggers there (`\(trigger.name)`), which would fire again, although the rows already hold their "
-                        + "effects: --output binlog does not fire them")
+    /// - Parameter changes: Whether the tables are changed, and not only read.
+    init(_ survey: Survey, on target: Target, changes: Bool) throws(ToolError) {
+        knowsForeignKeys = target.definitions.knowsForeignKeys
+        for (name, columns) in survey.tables.sorted(by: { $0.key < $1.key }) {
+            var table = TargetTable()
+            if let reason = try Self.obstacle(name, columns, &table, on: target, changes: changes) {
+                obstacles.append("\(name.quoted) \(reason)")
             }
+            guard changes else { continue }
+            table.triggeredStatements = survey.statements[name, default: []].intersection(try Self.triggers(of: name, on: target))
+            if !table.triggeredStatements.isEmpty { triggered.append(name) }
+            Self.addForeignKeys(of: name, in: target.definitions, to: &table)
+            tables[name] = table
         }
     }
 
-    /// Queries the target for a ``Rewind``. Triggers are not obstacles then; see ``triggered``.
-    init(avoidingTriggersIn survey: Survey, on target: Target) throws(ToolError) {
-        for (name, columns) in survey.tables.sorted(by: { $0.key < $1.key }) {
-            if let reason = try Self.obstacle(name, columns, on: target, changes: true) {
-                obstacles.append("\(name.quoted) \(reason.text)")
-            }
-            let firing = survey.statements[name, default: []].intersection(try Self.triggers(of: name, on: target).map(\.statement))
-            if !firing.isEmpty { triggered[name] = firing }
+    /// Queries the target for a plan that is undone while other sessions may write.
+    init(_ survey: Survey, of plan: Plan, on target: Target) throws(ToolError) {
+        try self.init(survey, on: target, changes: true)
+        guardsForeignKeys = plan.keepsLaterRows || !survey.hasUncheckedRows
+        let grants = try target.grants()
+        if let name = triggered.first, let statement = grants.statementToApplyRowEvents(isMariaDB: target.connection.isMariaDB) {
+            obstacles.append(
+                "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)")
+        }
+        let deletesRows = survey.statements.values.contains { $0.contains("DELETE") }
+        if !knowsForeignKeys, deletesRows, let hidden = plan.hiddenLaterTable, let statement = grants.statementToSeeAllTables {
+            obstacles.append(
+                "\(hidden) was changed since, and the user cannot see whether it refers to the rows that would be deleted: run \(statement)"
+            )
         }
     }
+
+    /// The end of an obstacle that names another output.
+    static let outputAdvice = ": undo its changes with the output of --output"
 
     private static func obstacle(
-        _ name: TableName, _ columns: Set<String>, on target: Target, changes: Bool
-    ) throws(ToolError) -> (text: String, advice: String)? {
+        _ name: TableName, _ columns: Set<String>, _ described: inout TargetTable, on target: Target, changes: Bool
+    ) throws(ToolError) -> String? {
         let isNamed = "TABLE_SCHEMA=\(Target.quoted(name.database)) AND TABLE_NAME=\(Target.quoted(name.table))"
         let table = try target.query(
             "SELECT t.TABLE_TYPE, t.ENGINE, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e "
                 + "ON e.ENGINE=t.ENGINE WHERE \(isNamed)")
-        guard let type = table.text(row: 0, column: 0) else { return ("does not exist there, or the user may not see it", "") }
-        guard type == "BASE TABLE" else { return ("is not an ordinary table there (\(type))", "") }
+        guard let type = table.text(row: 0, column: 0) else { return "does not exist there, or the user may not see it" }
+        guard type == "BASE TABLE" else { return "is not an ordinary table there (\(type))" }
         let engine = table.text(row: 0, column: 1) ?? "unknown"
         guard !changes || table.text(row: 0, column: 2) == "YES" else {
-            return ("is a table of \(engine), which cannot roll changes back", ": undo its changes with the output of --output")
+            return "is a table of \(engine), which cannot roll changes back\(outputAdvice)"
         }
-        let found = try target.query("SELECT COLUMN_NAME FROM information_schema.COLUMNS WHERE \(isNamed)")
+        let found = try target.query("SELECT COLUMN_NAME, EXTRA FROM information_schema.COLUMNS WHERE \(isNamed)")
         let names = found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
-        return columns.subtracting(names).min().map { ("does not have the column `\($0)` there", "") }
+        for row in found.rows.indices where found.text(row: row, column: 1)?.lowercased().contains("on update") == true {
+            described.maintainedColumns.insert(names[row])
+        }
+        return columns.subtracting(names).min().map { "does not have the column `\($0)` there" }
     }
 
-    /// The triggers of a table that the user may see, each with the statement that fires it.
-    private static func triggers(of name: TableName, on target: Target) throws(ToolError) -> [(name: String, statement: String)] {
+    /// The statements that fire a trigger of a table.
+    private static func triggers(of name: TableName, on target: Target) throws(ToolError) -> [String] {
         let found = try target.query(
-            "SELECT TRIGGER_NAME, EVENT_MANIPULATION FROM information_schema.TRIGGERS WHERE "
-                + "EVENT_OBJECT_SCHEMA=\(Target.quoted(name.database)) AND EVENT_OBJECT_TABLE=\(Target.quoted(name.table)) ORDER BY TRIGGER_NAME"
-        )
-        return found.rows.indices.map { (found.text(row: $0, column: 0) ?? "", found.text(row: $0, column: 1) ?? "") }
+            "SELECT EVENT_MANIPULATION FROM information_schema.TRIGGERS WHERE "
+                + "EVENT_OBJECT_SCHEMA=\(Target.quoted(name.database)) AND EVENT_OBJECT_TABLE=\(Target.quoted(name.table))")
+        return found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
+    }
+
+    private static func addForeignKeys(of name: TableName, in schema: DatabaseSchema, to table: inout TargetTable) {
+        func isSame(_ database: String, _ table: String, _ name: TableName) -> Bool {
+            guard schema.ignoresCase == true else { return database == name.database && table == name.table }
+            return database.lowercased() == name.database.lowercased() && table.lowercased() == name.table.lowercased()
+        }
+        for other in schema.tables {
+            table.children += other.foreignKeys.filter { isSame($0.parentDatabase, $0.parentTable, name) }.map { (other, $0) }
+            guard isSame(other.database, other.name, name) else { continue }
+            table.layoutDigest = other.layoutDigest
+            table.parents = other.foreignKeys.filter { key in
+                schema.tables.contains { isSame($0.database, $0.name, TableName(database: key.parentDatabase, table: key.parentTable)) }
+            }
+        }
+    }
+
+    /// Prepares a session for the BINLOG statements that these tables need. It must not be in a transaction.
+    func announceRowEvents(of plan: Plan, on target: Target) throws(ToolError) {
+        guard !triggered.isEmpty, let format = plan.units.last?.format else { return }
+        try target.query("COMMIT")
+        for statement in RowEventStatement.preamble(format) { try target.query(statement) }
+    }
+}
+
+extension Grants {
+    /// The statement that allows BINLOG statements; nil if they are allowed.
+    func statementToApplyRowEvents(isMariaDB: Bool = false) -> String? {
+        let own = isMariaDB ? "BINLOG REPLAY" : "REPLICATION_APPLIER"
+        return ["SUPER", "BINLOG_ADMIN"].contains { statement(for: [$0]) == nil } ? nil : statement(for: [own])
     }
 }

@@ -30,7 +30,7 @@ struct TrialRun {
     }
 
     /// Whether the rows of an event are proved in the trial run.
-    func covers(_ table: UndoTable, _ event: RowsEvent) -> Bool {
-        !tables.isEmpty && event.action == .delete && tables.contains(TableName(database: table.map.database, table: table.map.table))
+    func covers(_ source: RowChanges.Source) -> Bool {
+        !tables.isEmpty && source.plan.event.action == .delete && tables.contains(source.table.layout.name)
     }
 }

@@ -195,14 +195,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         switch rows.event.action {
         case .delete:
             sink.append(contentsOf: table.insertPrefix)
-            var isFirst = true
-            for index in 0..<rows.beforeCount {
-                let value = rows.before(index)
-                guard table.isNamed[value.columnIndex] else { continue }
-                table.values.append(value.columnIndex, isFirst: isFirst, to: &sink)
-                if value.columnIndex == newKey { sink.append("NULL") } else { writer.write(value, as: .sql, into: &sink) }
-                isFirst = false
-            }
+            writeValues(rows, table, newKey: newKey, &writer, into: &sink)
             sink.append(");\n")
         case .insert:
             sink.append(contentsOf: table.deleteHead)
@@ -213,6 +206,21 @@ struct SQLOutput: SharedOutput, ~Copyable {
             sink.append(" WHERE ")
             writeCondition(rows, table, &writer, into: &sink)
             sink.append(" LIMIT 1;\n")
+        }
+    }
+
+    /// Appends the values of a deleted row, with commas between them.
+    @inline(__always)
+    static func writeValues(
+        _ rows: borrowing RowReader, _ table: UndoTable, newKey: Int?, _ writer: inout ValueWriter, into sink: inout ByteSink
+    ) {
+        var isFirst = true
+        for index in 0..<rows.beforeCount {
+            let value = rows.before(index)
+            guard table.isNamed[value.columnIndex] else { continue }
+            table.values.append(value.columnIndex, isFirst: isFirst, to: &sink)
+            if value.columnIndex == newKey { sink.append("NULL") } else { writer.write(value, as: .sql, into: &sink) }
+            isFirst = false
         }
     }
 

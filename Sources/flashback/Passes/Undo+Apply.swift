@@ -13,6 +13,8 @@ extension Undo {
         _ plan: Plan, on target: Target, isDryRun: Bool, logLine: (LogLevel, String) -> Void
     ) throws(ToolError) -> [String] {
         let survey = try survey(plan)
+        let tables = try TargetTables(survey, of: plan, on: target)
+        try target.beginUndoing(isExclusive: !isDryRun)
         let known = try RunProgress.undone(survey.run, on: target)
         if known == nil, try RunProgress.isKnownElsewhere(survey.run, on: target) {
             throw ToolError(
@@ -29,7 +31,6 @@ extension Undo {
                         + "\(survey.run); delete it there to undo them again")
             return []
         }
-        let tables = try TargetTables(survey.tables, on: target, changes: true)
         guard tables.obstacles.isEmpty else { return tables.obstacles }
         if plan.undoneCount > 0 {
             logLine(
@@ -38,36 +39,13 @@ extension Undo {
             )
         }
         if undone > 0 { logLine(.notice, "\(undone) of \(survey.transactionCount) transactions have been undone before, and are left out") }
-        // If the server logged statements instead of rows, and several rows are equal, a replica might change another one of them.
-        if let format = try target.query("SHOW SESSION VARIABLES LIKE 'binlog_format'").text(row: 0, column: 1), format != "ROW" {
-            do throws(ToolError) { try target.query("SET @@SESSION.binlog_format='ROW'") } catch {
-                // With MIXED, the server itself logs such statements as rows.
-                guard format == "MIXED" else { throw error }
-            }
+        let count = try undo(plan, survey, tables, on: target, isDryRun: isDryRun, logLine: logLine)
+        if count < survey.transactionCount - undone {
+            logLine(
+                .notice,
+                "\(survey.transactionCount - undone - count) transactions have been undone before, by other runs in \(target.progressTable), "
+                    + "and are left out")
         }
-        var progress: RunProgress?
-        var trialRun = TrialRun()
-        if !isDryRun {
-            trialRun = try TrialRun(survey, on: target)
-            if !trialRun.isEmpty {
-                var output = ApplyOutput(target, tables, survey, keepsLaterRows: false, progress: nil, undoneBefore: undone)
-                output.trialRun = trialRun
-                output.isTrialRun = true
-                try walk(plan, output)
-            }
-            progress = RunProgress(run: survey.run, on: target)
-            if known == nil {
-                progress = try RunProgress.begin(
-                    survey.run, transactions: survey.transactionCount, inputs: plan.inputs.map(\.path), on: target)
-            }
-            for line in try RunProgress.unfinished(except: survey.run, on: target) { logLine(.warning, line) }
-            // Ends the transaction of the queries. The next statement begins the first transaction to undo.
-            try target.query("COMMIT")
-        }
-        var output = ApplyOutput(target, tables, survey, keepsLaterRows: plan.keepsLaterRows, progress: progress, undoneBefore: undone)
-        output.trialRun = trialRun
-        try walk(plan, output)
-        let count = survey.transactionCount - undone
         logLine(
             .notice,
             isDryRun
@@ -79,6 +57,56 @@ extension Undo {
                 "changes that were made after this run was begun are not undone (the first: \(change)); run the command again to undo them")
         }
         return []
+    }
+
+    /// How often a transaction is tried if it meets the locks of other sessions.
+    private static let lockAttempts = 3
+
+    /// - Returns: The number of transactions of which something was undone.
+    private func undo(
+        _ plan: Plan, _ survey: Survey, _ tables: TargetTables, on target: Target, isDryRun: Bool, logLine: (LogLevel, String) -> Void
+    ) throws(ToolError) -> UInt64 {
+        let names = try names(in: plan)
+        func schedule(_ ending: WholeTransactions.Ending, _ trialRun: TrialRun) throws(ToolError) -> WholeTransactions {
+            let undone = try RunProgress.undone(survey.run, on: target) ?? 0
+            let schedule = WholeTransactions(target, tables, survey, ending, undoneBefore: undone)
+            schedule.trialRun = trialRun
+            schedule.memory = (try UndoMemory(of: names, on: target, temporaryFolder: temporaryFolder), names)
+            return schedule
+        }
+        try tables.announceRowEvents(of: plan, on: target)
+        let trialRun = isDryRun ? TrialRun() : try TrialRun(survey, on: target)
+        if !trialRun.isEmpty { try walk(plan, ApplyOutput(try schedule(.trial, trialRun), tables, survey)) }
+        var ending = WholeTransactions.Ending.rollBack
+        if !isDryRun {
+            let inputs = plan.inputs.map(\.path)
+            ending = .commit(try RunProgress.begin(survey.run, transactions: survey.transactionCount, inputs: inputs, on: target))
+            for line in try RunProgress.unfinished(except: survey.run, on: target) { logLine(.warning, line) }
+            if let warning = target.filterWarning() { logLine(.warning, warning) }
+        }
+        var (count, attempts): (UInt64, Int) = (0, 0)
+        while true {
+            let schedule = try schedule(ending, trialRun)
+            do throws(ToolError) {
+                try walk(plan, ApplyOutput(schedule, tables, survey))
+                return count + schedule.undoneCount
+            } catch {
+                guard error.code == .timedOut, target.hasMetLock else { throw error }
+                var error = error
+                error.reason += "; \(target.lockHolders())"
+                if !isDryRun { count += schedule.undoneCount }
+                attempts = schedule.undoneCount > 0 && !isDryRun ? 1 : attempts + 1
+                guard attempts < Self.lockAttempts else { throw error }
+                logLine(.warning, "\(error.reason); the transaction is rolled back, and tried again")
+            }
+        }
+    }
+
+    /// The names of the transactions in a plan.
+    func names(in plan: Plan) throws(ToolError) -> TransactionNames {
+        let names = TransactionNames()
+        try walk(plan, NameOutput(names))
+        return names
     }
 
     /// The size and the identity of a plan.

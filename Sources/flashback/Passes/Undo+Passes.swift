@@ -86,7 +86,7 @@ extension Undo {
                     + "binlog does not name it: \(zoneAdvice)")
         }
         if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
-        if verdict.transactionCount > 0 {
+        if verdict.transactionCount > 0, mode == .output {
             for warning in Cascades.warnings(of: undone.emptied, keepsLaterRows: plan.keepsLaterRows, schema) { verdict.warn(warning) }
         }
         return (plan, verdict)
@@ -95,7 +95,7 @@ extension Undo {
     /// The earlier runs of the same `--apply` that may have to be continued; nil if there are none.
     private var begunRuns: BegunRuns? {
         // A run that has undone nothing cannot be continued. With --gtid, a command selects the same changes even if the binlog has grown.
-        let begun = transactions.includes(nil, mariaDB: nil) ? runs.filter { $0.value.undone > 0 } : [:]
+        let begun = transactions.includes(nil, mariaDB: nil) ? runs.filter { $0.value.undone > 0 && $0.value.transactions > 0 } : [:]
         guard !begun.isEmpty else { return nil }
         return BegunRuns(counts: Set(begun.values.map(\.transactions))) { plan in
             // If the plan cannot be read, the pass that reads it next reports the error.

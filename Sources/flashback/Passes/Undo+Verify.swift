@@ -26,7 +26,7 @@ extension Undo {
             "the columns of \($0.quoted) have no names in the binlog, or other names there"
         }
         guard nameless.isEmpty else { return (nameless, true) }
-        let tables = try TargetTables(survey.tables, on: target, changes: false)
+        let tables = try TargetTables(survey, on: target, changes: false)
         guard tables.obstacles.isEmpty else { return (tables.obstacles, false) }
         let verification = try Verification(survey, folder: temporaryFolder)
         if isUndone {

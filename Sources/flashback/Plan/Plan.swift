@@ -5,6 +5,10 @@ import Common
 struct Plan {
     var inputs: [PlannedInput] = []
     var units: [WorkUnit] = []
+    /// For a repair: the transactions that are kept, from the first one that is undone.
+    var keptUnits: [WorkUnit] = []
+    /// A table that a kept change has changed after an undone one, and that the schema does not have.
+    var hiddenLaterTable: String?
     /// Comments for the head of SQL output.
     var notes: [String] = []
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept

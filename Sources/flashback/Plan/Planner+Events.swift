@@ -51,6 +51,9 @@ extension Planner {
             let endsStatement = header.endsStatement(cursor.event, layout, checksum)
             try check(header, cursor.event, at: start + UInt64(cursor.start), layout, checksum, endsStatement: endsStatement, input)
         }
+        while listsKept, let header = try listing.next() {
+            list.keep(header, at: start + UInt64(listing.start), endsStatement: header.endsStatement(listing.event, layout, checksum))
+        }
         guard !transaction.isKept, !list.blocks.takeWhole(byteCount: cursor.start, largestEvent: largest, at: start) else { return }
         while let header = try listing.next() {
             list.blocks.take(
@@ -64,6 +67,7 @@ extension Planner {
     mutating func take(_ header: EventHeader, _ head: RawSpan, at offset: UInt64, _ input: PlannedInput) throws(CodecError) {
         let endsStatement = header.endsStatement(head, layout, format.checksum)
         try check(header, head, at: offset, layout, format.checksum, endsStatement: endsStatement, input)
+        if listsKept { list.keep(header, at: offset, endsStatement: endsStatement) }
         guard !transaction.isKept else { return }
         list.blocks.take(header, at: offset, endsStatement: endsStatement)
         if CompressedEventReader.ordinaryType(of: header.type) != nil {

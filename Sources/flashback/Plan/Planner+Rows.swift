@@ -97,6 +97,7 @@ extension Planner {
             verdict.rowEventCount += 1
         }
         transaction.hasRows = true
+        if !transaction.hasProgress { undoesOthers = true }
     }
 
     private mutating func addUndone(_ table: MappedTable, at order: UInt64) {
@@ -158,6 +159,8 @@ extension Planner {
         if options.mustBeTail, !transaction.isLater { return checkHeld(table, at: offset, input) }
         guard !undone.isEmpty else { return }
         plan.keepsLaterRows = true
+        if case .missing = table.match, table.map.database != "mysql", plan.hiddenLaterTable == nil { plan.hiddenLaterTable = table.name }
+        guard options.mode == .output else { return }
         if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
             verdict.warn(
                 "changes of \(table.name) are kept, although they are later than undone ones (the first: \(place(offset, input))): "

@@ -29,13 +29,15 @@ extension Planner {
         if (try? expander.decompress(head, checksum: checksum)) != nil { takeRun(expander.event) }
     }
 
-    /// Leaves out the transaction if one of the command's own runs has made it.
+    /// Leaves out the transaction if a run has made it, unless the user wants to take that run back.
     ///
     /// - Parameter change: Its first change, which is in the table of runs.
     mutating func takeRun(_ change: RawSpan) {
-        guard runs?.isNamed(in: change) == true else { return }
+        transaction.hasProgress = true
+        // Undoing both a change and its undoing would bring the change back, because ``UndoMemory`` has it. Only --gtid takes a repair back.
+        let isRepair = options.mode == .repair && (transaction.isKept || options.transactions.includes(nil, mariaDB: nil))
+        guard isRepair || options.mode != .output && undoesOthers || runs?.isNamed(in: change) == true else { return }
         transaction.isOfRun = true
-        guard !transaction.isKept else { return }
         transaction.isKept = true
         unlistTransaction()
     }
@@ -43,7 +45,7 @@ extension Planner {
 
 extension RunProgress {
     /// Whether an event maps the table of runs.
-    static func isTable(_ map: TableMapEvent) -> Bool { map.database == database && map.table == tableName }
+    static func isTable(_ map: TableMapEvent) -> Bool { map.database == database && [tableName, memoryTableName].contains(map.table) }
 
     /// Whether a statement changes only the table of runs and its database. Such statements are never undone, even if a user executed them.
     static func isOwn(_ query: borrowing QueryEvent, isMariaDB: Bool) -> Bool {
@@ -58,6 +60,6 @@ extension RunProgress {
         guard let statement = TableStatement(query, isMariaDB: isMariaDB) else { return false }
         let tables = statement.tables
         return !(tables.isEmpty && statement.databases.isEmpty) && statement.databases.allSatisfy { $0 == database }
-            && tables.allSatisfy { $0.database == database && $0.table == tableName }
+            && tables.allSatisfy { $0.database == database && [tableName, memoryTableName].contains($0.table) }
     }
 }

@@ -42,16 +42,16 @@ extension Planner {
         // If the table does not exist any more, the statements that removed it are judged.
         case .former(nil): return nil
         case .same(let description), .former(let description?):
-            // A rewind asks the server for triggers, and avoids them.
+            // On a target, the statements that would fire a trigger are avoided.
             guard let triggers = options.rewinds ? [] : description.triggers else {
                 return Obstacle(
                     reason: "the user of \(schema.source) may not see whether \(name) has triggers; grant TRIGGER", needsSchema: true)
             }
-            if !triggers.isEmpty {
+            if !triggers.isEmpty, options.mode == .output {
                 return Obstacle(
                     reason:
                         "\(name) has triggers (\(triggers.map { "`\($0)`" }.joined(separator: ", "))), which sql would fire again, "
-                        + "although the rows already hold their effects; binlog output does not fire them")
+                        + "although the rows already hold their effects; --repair, --apply and binlog output do not fire them")
             }
             if description.isVersioned {
                 return Obstacle(reason: "\(name) is system-versioned: sql cannot change the rows of its history; binlog output can")

@@ -32,6 +32,8 @@ struct Planner: ~Copyable {
     var definitionGap: String?
     /// Whether it was reported that a kept change of unknown effect may have changed undone rows.
     var hasReportedKept = false
+    /// Whether a transaction is undone that no run of flashback has made.
+    var undoesOthers = false
 
     var layout: EventLayout { format.layout }
     var isMariaDB: Bool { format.isMariaDB }
@@ -74,6 +76,7 @@ struct Planner: ~Copyable {
         list.beginTransaction(of: input, format)
         transaction.verdict = verdict.mark
         transaction.list = list.blocks.mark
+        transaction.keptList = list.keptBlocks.mark
         self.transaction = consume transaction
         tables.endStatement()
         undone.beginTransaction()
@@ -81,7 +84,7 @@ struct Planner: ~Copyable {
 
     /// Forgets everything that was found in the transaction.
     mutating func forgetTransaction() {
-        list.blocks.cut(to: transaction.list)
+        unlistTransaction()
         verdict.cut(to: transaction.verdict)
         undone.remove(transaction.touched)
         transaction.touched = []
@@ -97,7 +100,13 @@ struct Planner: ~Copyable {
     }
 
     /// Forgets the events of the transaction that were listed.
-    mutating func unlistTransaction() { list.blocks.cut(to: transaction.list) }
+    mutating func unlistTransaction() {
+        list.blocks.cut(to: transaction.list)
+        list.keptBlocks.cut(to: transaction.keptList)
+    }
+
+    /// Whether the transaction belongs into ``Plan/keptUnits``.
+    var listsKept: Bool { options.mode == .repair && transaction.isKept && !transaction.isOfRun && !undone.isEmpty }
 
     // MARK: - What is found
 
@@ -109,7 +118,8 @@ struct Planner: ~Copyable {
             if options.mustBeTail, !transaction.isLater, !undone.isEmpty {
                 return refuseHeld(at: offset, input, "the cluster has it, and it is after a transaction that the cluster lacks: \(reason)")
             }
-            guard !undone.isEmpty, !hasReportedKept else { return }
+            if !undone.isEmpty, options.mode != .output { plan.keepsLaterRows = true }
+            guard !undone.isEmpty, !hasReportedKept, options.mode == .output else { return }
             hasReportedKept = true
             return verdict.warn(
                 "a later change is kept (\(input.path) at byte \(offset)), and may have changed the same rows (\(reason)): if it has, these "
@@ -140,6 +150,7 @@ struct Planner: ~Copyable {
     mutating func end(_ order: InputOrder) {
         findRun()
         plan.units = list.units
+        plan.keptUnits = list.keptUnits
         runs?.leaveOut(of: &plan, after: verdict.transactionCount)
         plan.notes = notes
         for warning in keptStatements.warnings { verdict.warn(warning) }

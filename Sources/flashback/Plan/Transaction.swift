@@ -18,8 +18,10 @@ struct Transaction {
     var xa: (xid: [UInt8], end: XATransaction.End)?
     /// Whether it is an XA transaction that is judged because its end is known.
     var isDecidedXA = false
-    /// Whether a run of the same `--apply` made it.
+    /// Whether a run of `--apply` or `--repair` made it, and it is left out for that reason.
     var isOfRun = false
+    /// Whether it has changed the tables of ``RunProgress``.
+    var hasProgress = false
     /// Whether it is only kept because it is after the unfinished run that the command continues.
     var isLater = false
     /// Tables in which this transaction has the first change that is undone.
@@ -27,4 +29,5 @@ struct Transaction {
     /// The results from before this transaction, to restore them if the transaction is forgotten.
     var verdict = Verdict.Mark()
     var list = BlockList.Mark()
+    var keptList = BlockList.Mark()
 }

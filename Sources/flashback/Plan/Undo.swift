@@ -10,6 +10,12 @@ struct Undo {
         case sql, binlog
     }
 
+    /// What is done with the plan. A target is asked about the rows, so the plan needs no warnings about what may have happened to them.
+    enum Mode {
+        case output, apply, repair
+    }
+
+    var mode = Mode.output
     var output = Output.sql
     var transactions = TransactionFilter()
     var rows = RowFilter()

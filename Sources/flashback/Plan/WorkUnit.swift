@@ -1,3 +1,5 @@
+import Common
+
 /// Whole transactions of an input that are wanted and have one format. The last one may continue in other relay logs. One thread undoes a
 /// work unit.
 final class WorkUnit: Sendable {
@@ -28,6 +30,9 @@ struct WorkUnitList {
     private(set) var units: [WorkUnit] = []
     /// The wanted events of the open work unit.
     var blocks: BlockList
+    /// See ``Plan/keptUnits``.
+    private(set) var keptUnits: [WorkUnit] = []
+    var keptBlocks: BlockList
     /// The input and the format of the open work unit; nil if there is none.
     private var source: (input: PlannedInput, format: FileFormat)?
     let blockBytes: Int
@@ -37,6 +42,7 @@ struct WorkUnitList {
     init(blockBytes: Int, hand: @escaping (WorkUnit) -> Void) {
         self.blockBytes = blockBytes
         self.hand = hand
+        keptBlocks = BlockList(blockBytes: blockBytes)
         blocks = BlockList(blockBytes: blockBytes)
     }
 
@@ -54,12 +60,27 @@ struct WorkUnitList {
     mutating func endUnit() {
         defer { source = nil }
         blocks.input = nil
+        if let source, keptBlocks.byteCount > 0 {
+            keptUnits.append(Self.unit(of: source, keptBlocks))
+            keptBlocks = BlockList(blockBytes: blockBytes)
+        }
         guard let source, blocks.byteCount > 0 else { return }
-        let unit = WorkUnit(of: source.input, format: source.format, blocks)
-        source.input.retain()
-        for block in unit.blocks { block.input?.retain() }
+        let unit = Self.unit(of: source, blocks)
         units.append(unit)
         hand(unit)
         blocks = BlockList(blockBytes: blockBytes)
+    }
+
+    private static func unit(of source: (input: PlannedInput, format: FileFormat), _ blocks: BlockList) -> WorkUnit {
+        let unit = WorkUnit(of: source.input, format: source.format, blocks)
+        source.input.retain()
+        for block in unit.blocks { block.input?.retain() }
+        return unit
+    }
+
+    /// Takes the next event of a transaction that is kept.
+    mutating func keep(_ header: EventHeader, at offset: UInt64, endsStatement: Bool) {
+        keptBlocks.input = blocks.input
+        keptBlocks.take(header, at: offset, endsStatement: endsStatement)
     }
 }

@@ -133,30 +133,16 @@ final class ExpectedRows {
         var start = texts.count
         for (position, filter) in layout.filters.enumerated() {
             if table.selection == .conditions, position > 0 { texts.append(" AND ") }
-            if let readBack = filter.readsSeconds {
-                if table.selection == .conditions { texts.append(contentsOf: filter.subject + [UInt8(ascii: "=")]) }
-                let after = undo.afterIndices[filter.index]
-                if after >= 0, !isBefore {
-                    append(seconds: row.after(after), readBack)
-                } else {
-                    append(seconds: row.before(undo.beforeIndices[filter.index]), readBack)
-                }
-            } else if table.selection == .conditions {
-                SQLOutput.writeCondition(
-                    on: [filter.index], undo.keyLabels, isFirst: true, before: isBefore, row, undo, &writer, into: &texts)
-            } else {
-                SQLOutput.write(filter.index, before: isBefore, row, undo, &writer, into: &texts)
+            guard table.selection == .lists else {
+                filter.appendCondition(for: row, before: isBefore, undo, &writer, into: &texts)
+                continue
             }
-            guard table.selection == .lists else { continue }
+            filter.appendValue(of: row, before: isBefore, undo, &writer, into: &texts)
             if texts.count - start > Self.maxLiteralBytes { texts.truncate(to: start) }
             parts.append(start..<texts.count)
             start = texts.count
         }
         if table.selection == .conditions { parts.append(start..<texts.count) }
-    }
-
-    private func append(seconds value: borrowing RowValue, _ readBack: ReadBack) {
-        if value.isNull { texts.append("NULL") } else { readBack.append(logged: value, &writer, into: &texts) }
     }
 
     // MARK: - Queries

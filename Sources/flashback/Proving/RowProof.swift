@@ -66,14 +66,12 @@ final class RowProof {
 
     var isEmpty: Bool { open.isEmpty }
     var isFull: Bool { keyedCount >= Self.maxKeyedRows || rowCount >= Self.maxRows || byteCount >= Self.maxBytes }
-    /// Whether rows are expected in another table than that of the last event.
-    var hasOtherTables: Bool { open.contains { $0 !== current?.group } }
 
     // MARK: - Expectations
 
     /// Prepares for the rows of an event.
     ///
-    /// - Returns: False if earlier rows of the table have other columns. Then call ``differences()`` first, and this method again.
+    /// - Returns: False if earlier rows of the table have other columns. Then call ``differences(maxCount:)`` first, and this method again.
     func accepts(_ table: UndoTable, _ event: RowsEvent) -> Bool {
         let present = event.hasBefore ? event.beforeColumns : event.afterColumns
         var layout = table.proof ?? layouts[table.map.tableID].flatMap { $0.map == table.map ? $0 : nil }
@@ -124,8 +122,8 @@ final class RowProof {
 
     // MARK: - The server
 
-    /// Adds the queries for all expected rows to a batch. Pass the rows of their answers to ``take(_:to:)``, and then call ``finish()``.
-    func ask(in batch: inout StatementBatch) -> [Query] {
+    /// Adds the queries for all expected rows to a batch.
+    private func ask(in batch: inout StatementBatch) -> [Query] {
         var queries: [Query] = []
         for group in open {
             let maxRows = group.table.selection == .conditions ? Self.maxConditions : Int.max
@@ -170,23 +168,23 @@ final class RowProof {
     }
 
     /// Takes a row of the answer to a query.
-    func take(_ found: [[UInt8]?], to query: Query) {
+    private func take(_ found: [[UInt8]?], to query: Query) {
         query.answeredCount += 1
         query.group?.take(found, ofQuery: query.number)
     }
 
     /// Reads all expected rows, and forgets them.
-    func differences() throws(ToolError) -> [Difference] {
+    ///
+    /// - Parameter maxCount: The most differences that are needed.
+    func differences(maxCount: Int = .max) throws(ToolError) -> [Difference] {
         var batch = StatementBatch()
         let queries = ask(in: &batch)
         try run(batch, queries) { take($0, to: $1) }
-        return try finish()
+        return try finish(maxCount: maxCount)
     }
 
     /// Forgets the expected rows, after all answers were taken. It may send more queries, so the rows must not have changed since.
-    ///
-    /// - Parameter maxCount: The most differences that are needed.
-    func finish(maxCount: Int = .max) throws(ToolError) -> [Difference] {
+    private func finish(maxCount: Int) throws(ToolError) -> [Difference] {
         defer {
             for group in open { group.removeAll(keeping: Self.keptBytes) }
             open.removeAll(keepingCapacity: true)

@@ -357,7 +357,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             try migrator.migrate(event, header, plan, flagsOffset: layout.rowFlagsOffset(header.type), by: migration)
         } catch { throw Self.damage(error) }
         let usesDefaults = options.usesDefaults
-        if let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled && !usesDefaults }) {
+        if !Output.skipsRefusedValues,
+            let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled && !usesDefaults })
+        {
             // ``AlterationOutput`` has found nothing in the same rows.
             throw ToolError(.damaged, file: "", "the input has changed: a value of `\(finding.column)` \(finding.refusal.problem)")
         }

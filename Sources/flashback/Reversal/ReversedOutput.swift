@@ -7,6 +7,8 @@ protocol ReversedOutput: ~Copyable {
     /// Whether it takes the rows of a table that was altered as they would be today; see ``TableMigration``. Otherwise it takes them as they
     /// are in the log.
     static var takesMigratedRows: Bool { get }
+    /// Whether it also takes rows with values that cannot be migrated. These values are missing.
+    static var skipsRefusedValues: Bool { get }
     /// Begins events of a format.
     mutating func enter(_ format: FileFormat) throws(ToolError)
     /// Begins a statement. The row events that follow belong to it.
@@ -34,6 +36,7 @@ protocol ReversedOutput: ~Copyable {
 extension ReversedOutput where Self: ~Copyable {
     static var takesTables: Bool { true }
     static var takesMigratedRows: Bool { true }
+    static var skipsRefusedValues: Bool { false }
     func move(to place: EventPlace) {}
     func keepRows(of table: TableMapEvent) {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}

@@ -87,9 +87,10 @@ struct Rewind {
             guard let statement = grants.statement(for: needed, database: name.database, table: name.table) else { continue }
             throw RewindRefusal(.privilege, statement)
         }
-        let tables = try TargetTables(avoidingTriggersIn: survey, on: target)
-        if let obstacle = tables.obstacles.first { throw RewindRefusal(.data, obstacle) }
-        if !tables.triggered.isEmpty, let statement = grants.statementToApplyRowEvents { throw RewindRefusal(.privilege, statement) }
+        var tables = try TargetTables(survey, on: target, changes: true)
+        tables.guardsForeignKeys = plan.keepsLaterRows && !survey.hasUncheckedRows
+        if let obstacle = tables.obstacles.first { throw RewindRefusal(.data, obstacle.withoutAdvice) }
+        if !tables.triggered.isEmpty, let statement = grants.statementToApplyRowEvents() { throw RewindRefusal(.privilege, statement) }
         try target.query("COMMIT")
         return Work(plan: plan, survey: survey, tables: tables)
     }
@@ -126,18 +127,11 @@ struct Rewind {
         let survey = work.survey
         let known = try RunProgress.undone(survey.run, on: target)
         guard known ?? 0 < survey.transactionCount else { return }
-        let progress =
-            known != nil
-            ? RunProgress(run: survey.run, on: target)
-            : try RunProgress.begin(survey.run, transactions: survey.transactionCount, inputs: work.plan.inputs.map(\.path), on: target)
-        try announceRowEvents(work, on: target)
-        try undo.walk(
-            work.plan, ApplyOutput(target, work.tables, survey, keepsLaterRows: false, progress: progress, undoneBefore: known ?? 0))
-    }
-
-    private func announceRowEvents(_ work: Work, on target: Target) throws(ToolError) {
-        guard !work.tables.triggered.isEmpty, let format = work.plan.inputs.last?.format else { return }
-        for statement in RowEventStatement.preamble(format) { try target.query(statement) }
+        let inputs = work.plan.inputs.map(\.path)
+        let progress = try RunProgress.begin(survey.run, transactions: survey.transactionCount, inputs: inputs, on: target)
+        try work.tables.announceRowEvents(of: work.plan, on: target)
+        let schedule = WholeTransactions(target, work.tables, survey, .commit(progress), undoneBefore: known ?? 0)
+        try undo.walk(work.plan, ApplyOutput(schedule, work.tables, survey))
     }
 
     // MARK: - XA transactions
@@ -190,12 +184,11 @@ struct Rewind {
         let session = try connect(true)
         current = session
         try Self.prepareSession(of: session)
-        try announceRowEvents(work, on: session)
+        try work.tables.announceRowEvents(of: work.plan, on: session)
         try Self.assignGTID(to: session)
         try session.query("XA START \(ended.xid)")
-        var output = ApplyOutput(session, work.tables, work.survey, keepsLaterRows: false, progress: nil, undoneBefore: 0)
-        output.isInXA = true
-        try undo.walk(work.plan, output)
+        let schedule = WholeTransactions(session, work.tables, work.survey, .leaveOpen)
+        try undo.walk(work.plan, ApplyOutput(schedule, work.tables, work.survey))
         try session.query("XA END \(ended.xid)")
         try session.query("XA PREPARE \(ended.xid)")
         current = target
@@ -218,13 +211,9 @@ extension RewindRefusal {
 extension String {
     /// A reason without the advice on other outputs and options, which an operator of a cluster cannot choose.
     fileprivate var withoutAdvice: String {
-        String(self[..<(["; binlog output", ApplyOutput.zoneAdvice].compactMap { firstRange(of: $0)?.lowerBound }.min() ?? endIndex)])
-    }
-}
-
-extension Grants {
-    /// The statement that allows BINLOG statements; nil if they are allowed.
-    fileprivate var statementToApplyRowEvents: String? {
-        ["SUPER", "BINLOG_ADMIN"].contains { statement(for: [$0]) == nil } ? nil : statement(for: ["REPLICATION_APPLIER"])
+        String(
+            self[
+                ..<(["; binlog output", RowUndoer.zoneAdvice, TargetTables.outputAdvice].compactMap { firstRange(of: $0)?.lowerBound }.min()
+                    ?? endIndex)])
     }
 }

@@ -1,15 +1,19 @@
 import Common
+import MySQLClient
 import MySQLWire
 
 /// The progress of `--apply`, in a table on the target. Each transaction that undoes changes also updates this table. So no change is
 /// undone twice, even if the tool or the server stops at any point.
 ///
-/// The row of a run stays after its end, so that the same command does not undo anything twice.
+/// The row of a run stays after its end, so that the same command does not undo anything twice. The row of a `--repair` has 0
+/// `transactions`, and counts its parts.
 struct RunProgress {
     static let database = "kingbus_flashback"
     /// For runs with `--disable-log-bin`. The server does not log them, so they must not change ``database``, which replicas may have too.
     static let localDatabase = "kingbus_flashback_local"
     static let tableName = "progress"
+    /// The table of ``UndoMemory``.
+    static let memoryTableName = "undone"
 
     /// The key of the row: ``Survey/run``.
     let run: String
@@ -45,9 +49,7 @@ struct RunProgress {
 
     /// Returns nil if the table of runs does not exist.
     private static func read(_ columns: String, where condition: String, on target: Target) throws(ToolError) -> ResultSet? {
-        let tables = try target.query(
-            "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA='\(target.progressDatabase)' AND TABLE_NAME='\(tableName)'")
-        guard !tables.rows.isEmpty else { return nil }
+        guard try target.hasOwnTable(tableName) else { return nil }
         let rows = try target.query("SELECT \(columns) FROM \(target.progressTable) WHERE \(condition)")
         // A later query must not read the same snapshot.
         try target.query("COMMIT")
@@ -62,11 +64,24 @@ struct RunProgress {
         return try !target.query("SELECT 1 FROM \(other).\(tableName) WHERE run='\(run)'").rows.isEmpty
     }
 
-    /// Creates the table if it does not exist, and the run's row.
+    /// Creates the tables and the run's row, if they do not exist.
     ///
     /// - Parameter inputs: For users who read the table.
     static func begin(_ run: String, transactions: UInt64, inputs: [String], on target: Target) throws(ToolError) -> RunProgress {
+        for name in [tableName, memoryTableName] where try !target.hasOwnTable(name) { try createTables(on: target) }
+        if try undone(run, on: target) == nil {
+            try target.query(
+                "INSERT INTO \(target.progressTable) VALUES ('\(run)', \(Target.quoted(shortened(inputs))), \(transactions), 0, UTC_TIMESTAMP(), "
+                    + "UTC_TIMESTAMP())")
+            try target.query("COMMIT")
+        }
+        return RunProgress(run: run, on: target)
+    }
+
+    private static func createTables(on target: Target) throws(ToolError) {
         try target.query("CREATE DATABASE IF NOT EXISTS \(target.progressDatabase)")
+        // Filters of the binlog and of replicas judge a statement by the default database. They must take all three statements, or none.
+        try target.query("USE \(target.progressDatabase)")
         try target.query(
             """
             CREATE TABLE IF NOT EXISTS \(target.progressTable) (run CHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL PRIMARY KEY, \
@@ -74,11 +89,12 @@ struct RunProgress {
             begun_at DATETIME NOT NULL, changed_at DATETIME NOT NULL) ENGINE=InnoDB
             """)
         try target.query(
-            "INSERT INTO \(target.progressTable) VALUES ('\(run)', \(Target.quoted(shortened(inputs))), \(transactions), 0, UTC_TIMESTAMP(), "
-                + "UTC_TIMESTAMP())"
-        )
-        try target.query("COMMIT")
-        return RunProgress(run: run, on: target)
+            """
+            CREATE TABLE IF NOT EXISTS \(target.progressDatabase).\(memoryTableName) (id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY, \
+            run CHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL, gtid VARCHAR(100) CHARACTER SET ascii NOT NULL, \
+            user VARCHAR(400) CHARACTER SET utf8mb4 NOT NULL, undone_at DATETIME NOT NULL, layouts BLOB NOT NULL, digests BLOB NOT NULL) \
+            ENGINE=InnoDB
+            """)
     }
 
     /// The preflight reads only the beginning of an event. With this limit, a whole row event of the table fits into it.
@@ -101,13 +117,37 @@ struct RunProgress {
         }
     }
 
-    /// The statement that counts one more transaction. It finds one row, unless another process has counted it.
-    func counting(after undone: UInt64) -> String {
-        "UPDATE \(table) SET undone=\(undone + 1), changed_at=UTC_TIMESTAMP() WHERE run='\(run)' AND undone=\(undone)"
+    /// Counts one more transaction or part, in the open transaction.
+    ///
+    /// - Parameter undone: The count before; nil for any.
+    /// - Throws: if another process has counted it, or has deleted the run.
+    func count(after undone: UInt64?, on target: Target) throws(ToolError) {
+        var statement = ByteSink(capacity: 256)
+        statement.append(utf8: "UPDATE \(table) SET undone=undone+1, changed_at=UTC_TIMESTAMP() WHERE run='\(run)'")
+        if let undone { statement.append(utf8: " AND undone=\(undone)") }
+        guard try target.execute(statement) != 1 else { return }
+        throw ToolError(
+            .failure, file: target.connection.endpoint, "another process undoes the same changes there", hint: "wait until it has ended")
     }
 }
 
 extension Target {
     /// The table for the progress of runs.
     var progressTable: String { "\(progressDatabase).\(RunProgress.tableName)" }
+
+    /// Whether a table exists in ``progressDatabase``.
+    func hasOwnTable(_ name: String) throws(ToolError) -> Bool {
+        try !query("SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA='\(progressDatabase)' AND TABLE_NAME='\(name)'").rows.isEmpty
+    }
+
+    /// A warning if the filters of the binlog keep the progress from the replicas; nil if they do not, or if the user may not see them.
+    func filterWarning() -> String? {
+        guard progressDatabase == RunProgress.database,
+            let status = (try? query("SHOW MASTER STATUS")) ?? (try? query("SHOW BINARY LOG STATUS")), status.columns.count > 3
+        else { return nil }
+        let lists = [2, 3].map { (status.text(row: 0, column: $0) ?? "").split(separator: ",").map(String.init) }
+        guard lists[0].isEmpty ? lists[1].contains(progressDatabase) : !lists[0].contains(progressDatabase) else { return nil }
+        return "the server's binlog filters leave out \(progressDatabase), so its replicas get the rows, but not what was undone: "
+            + "do not repeat this command at one of them after a failover"
+    }
 }

@@ -13,14 +13,18 @@ final class Target {
     let progressDatabase: String
     /// The server's limit for one statement.
     private(set) var maxStatementBytes = 0
-    /// Whether the server warns of each literal that ``ValueWriter/deprecatedCharsetCount`` counts: newer versions of MySQL do.
-    private(set) var warnsOfCharsets = false
+    /// The tables as ``schema(_:logLine:)`` has read them.
+    private(set) var definitions = DatabaseSchema(tables: [], knowsForeignKeys: false)
+    /// The user and the host of the session, as a literal.
+    private(set) var quotedUser = "''"
+    /// The session's `foreign_key_checks`; nil if it is not known.
+    var checksForeignKeys: Bool? = false
 
-    /// The time zone of the session. Statements of a batch change it.
+    /// The time zone of the session.
     var zone = SessionZone(writers: .utc)
 
     /// The error with which the server has refused the last statement of ``query(_:)``, or a later one of a batch; nil if there is none.
-    private(set) var lastRefusal: ErrorCode?
+    var lastRefusal: ErrorCode?
 
     /// An answer may wait for locks, and a COMMIT or ROLLBACK for many rows.
     private static let answerTimeoutMilliseconds: UInt64 = 24 * 60 * 60 * 1000
@@ -75,10 +79,7 @@ final class Target {
         try query("SET @@SESSION.wait_timeout=\(Self.maxWaitSeconds)")
         let limit = try query("SELECT @@SESSION.max_allowed_packet").text(row: 0, column: 0).flatMap { Int($0) } ?? 0
         maxStatementBytes = limit - Self.statementOverheadBytes
-        // If the server no longer has this character set, it refuses the literal. Then it also has no column that needs such literals.
-        if (try? query("DO _macce''")) != nil {
-            warnsOfCharsets = try query("SELECT @@SESSION.warning_count").text(row: 0, column: 0) != "0"
-        }
+        quotedUser = Self.quoted(try query("SELECT USER()").text(row: 0, column: 0) ?? "")
     }
 
     /// - Throws: unless the session with this id holds the lock of the nodes' tasks. After a restart, another session may have the id.
@@ -118,6 +119,7 @@ final class Target {
         // Reading the schema has changed the character set, and a later query must not read the same snapshot.
         try setSession()
         try query("COMMIT")
+        definitions = schema
         return SchemaStore(schema, of: name, isLive: true, rewrite: rewrite, logLine: logLine)
     }
 
@@ -155,6 +157,7 @@ final class Target {
         _ batch: borrowing StatementBatch, streamingFrom first: Int, takeRow: (Int, [[UInt8]?]) -> Void,
         _ take: (Int, MySQLConnection.Answer) -> Void
     ) throws(ToolError) {
+        lastRefusal = nil
         do { try connection.run(batch, streamingFrom: first, takeRow: takeRow, take) } catch { throw Self.error(error) }
     }
 

@@ -182,6 +182,27 @@ struct ReadBack: Hashable, Sendable {
         return end
     }
 
+    /// Appends a whole value in its normal form as JSON: a number, a string, or `{"hex":…}` for bytes that are not UTF-8 text.
+    ///
+    /// - Parameter value: Nil for NULL.
+    func appendJSON(_ value: [UInt8]?, of column: TableMapEvent.Column, to sink: inout ByteSink) {
+        guard var value else { return sink.append("null") }
+        var form = form
+        if column.type == .enumeration, let number = Int(String(decoding: value, as: UTF8.self)), column.labels.indices.contains(number - 1)
+        {
+            (value, form) = (column.labels[number - 1], .bytes(paddedTo: 0))
+        }
+        switch form {
+        case .number, .double: sink.append(contentsOf: value)
+        case .seconds: sink.append(jsonString: shown(value).replacing("'", with: ""))
+        case .temporal, .json, .bytes:
+            if let text = String(validating: value, as: UTF8.self) { return sink.append(jsonString: text) }
+            sink.append("{\"hex\":\"")
+            value.withUnsafeBytes { sink.append(hex: $0) }
+            sink.append("\"}")
+        }
+    }
+
     // MARK: - Messages
 
     private static let maxShownBytes = 80

@@ -18,7 +18,7 @@ final class UndoTable {
     /// Columns that SQL can name: neither hidden columns of indexes nor generated columns.
     let isNamed: [Bool]
     /// Columns that were added later without a default, each with a comma after it, and the initial values of their types.
-    private let filled: (names: [UInt8], values: [UInt8])
+    let filled: (names: [UInt8], values: [UInt8])
     let changesByItself: [Bool]
     let values: ColumnLabels
     let assignments: ColumnLabels

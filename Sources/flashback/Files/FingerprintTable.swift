@@ -16,6 +16,12 @@ struct FingerprintTable: ~Copyable {
         var balance: Int32 = 0
         /// How many equal rows must exist now. ``UndoneCheck`` counts the mentions here that are still to come.
         var need: Int32 = 0
+
+        /// Both numbers as one, for a place in the log.
+        var order: UInt64 {
+            get { UInt64(UInt32(bitPattern: balance)) << 32 | UInt64(UInt32(bitPattern: need)) }
+            set { (balance, need) = (Int32(truncatingIfNeeded: newValue >> 32), Int32(truncatingIfNeeded: newValue)) }
+        }
     }
 
     private static let pageBytes = 4096
@@ -30,6 +36,11 @@ struct FingerprintTable: ~Copyable {
     private let pageCount: UInt64
     private var page = ByteSink(capacity: pageBytes)
     private var mentions: UInt64 = 0
+    /// A bit that is set for each stored fingerprint. Most others are then known to be missing without a read.
+    private var isStored = [UInt8](repeating: 0, count: filterBytes)
+    private static let filterBytes = 1 << 20
+
+    private static func bit(of key: Chain) -> (byte: Int, mask: UInt8) { (Int(key.low >> 44) % filterBytes, 1 << UInt8(key.low >> 41 & 7)) }
 
     /// - Parameter capacity: The highest number of fingerprints.
     init(capacity: UInt64, in folder: String) throws(ToolError) {
@@ -40,7 +51,8 @@ struct FingerprintTable: ~Copyable {
 
     /// The entry of a fingerprint; nil if there is none.
     mutating func find(_ key: Chain) throws(ToolError) -> Entry? {
-        guard let place = try seek(key), place.entry.mention > 0 else { return nil }
+        let bit = Self.bit(of: key)
+        guard isStored[bit.byte] & bit.mask != 0, let place = try seek(key), place.entry.mention > 0 else { return nil }
         return place.entry
     }
 
@@ -53,6 +65,8 @@ struct FingerprintTable: ~Copyable {
             throw ToolError(.failure, file: file.path, "there are more changes than were counted")
         }
         mentions += 1
+        let bit = Self.bit(of: key)
+        isStored[bit.byte] |= bit.mask
         var entry = place.entry
         let result = body(&entry)
         if entry.mention == 0 { entry.mention = mentions }

@@ -1,0 +1,123 @@
+import Common
+import LogFormat
+
+/// What the changes that are kept have done to the tables of a repair: for each row and column, the place of the last change in the log.
+/// Only this shows that a value was changed away and back.
+final class LaterChanges {
+    private var table: FingerprintTable
+
+    /// - Parameter capacity: The most values that are recorded.
+    init(capacity: UInt64, in folder: String) throws(ToolError) { table = try FingerprintTable(capacity: capacity, in: folder) }
+
+    /// The pseudo-columns for any change of a row, and for its INSERT or a change of its key. A DELETE is only a change of the row.
+    private static let anyColumn: UInt64 = 1
+    private static let keyColumn: UInt64 = 2
+    private static let deletion: UInt64 = 3
+    /// The pseudo-column from which the places of selected changes count.
+    private static let selection: UInt64 = 4
+
+    private static func key(_ row: Chain, _ column: UInt64) -> Chain {
+        Chain(low: row.low ^ (column &* 0x9E37_79B9_7F4A_7C15), high: row.high)
+    }
+
+    private func record(_ row: Chain, _ column: UInt64, at order: UInt64) throws(ToolError) {
+        _ = try table.update(Self.key(row, column)) { $0.order = max($0.order, order) }
+    }
+
+    private func order(_ row: Chain, _ column: UInt64, after order: UInt64) throws(ToolError) -> UInt64? {
+        try table.find(Self.key(row, column)).flatMap { $0.order > order ? $0.order : nil }
+    }
+
+    /// Records a change that is kept, unless ``select(_:at:)`` has got it.
+    ///
+    /// - Parameter columns: The names of the columns that an UPDATE has changed.
+    func keep(_ change: RowChanges.Change, columns: [String], at order: UInt64) throws(ToolError) {
+        guard try table.find(Self.key(change.key, Self.selection &+ order &+ change.digest)) == nil else { return }
+        if change.after == nil { return try record(change.key, Self.deletion, at: order) }
+        for row in change.key == change.oldKey ? [change.key] : [change.key, change.oldKey] {
+            try record(row, Self.anyColumn, at: order)
+            if change.before == nil || change.key != change.oldKey { try record(row, Self.keyColumn, at: order) }
+        }
+        for name in columns { try record(change.key, TransactionNames.digest(name), at: order) }
+    }
+
+    /// Records a change that is selected, in a transaction that also has changes that are kept.
+    func select(_ change: RowChanges.Change, at order: UInt64) throws(ToolError) {
+        try record(change.key, Self.selection &+ order &+ change.digest, at: order)
+    }
+
+    /// The place of the last kept change that is in the way of undoing a change; nil if there is none.
+    func obstacle(to change: RowChanges.Change) throws(ToolError) -> UInt64? {
+        guard change.table.layout.hasKey, let place = change.source.place?.order,
+            let last = try order(change.key, Self.anyColumn, after: place)
+        else { return nil }
+        guard change.before != nil, change.after != nil else {
+            // If the application has deleted an inserted row itself, nothing is left to undo.
+            return try order(change.key, Self.deletion, after: last) == nil ? last : nil
+        }
+        var found = try order(change.key, Self.keyColumn, after: place)
+        for position in change.changed where !change.table.isMaintained[position] {
+            let name = TransactionNames.digest(change.table.names[position])
+            found = try order(change.key, name, after: found ?? place) ?? found
+        }
+        return found
+    }
+
+    /// The place of the last kept change of a row, for the user.
+    func lastChange(of change: RowChanges.Change) throws(ToolError) -> UInt64? {
+        let place = change.source.place?.order ?? 0
+        if let last = try order(change.key, Self.deletion, after: change.laterOrder ?? place) ?? change.laterOrder { return last }
+        return try order(change.key, Self.anyColumn, after: place)
+    }
+}
+
+/// Passes the changes of some tables on, one by one.
+struct ChangeOutput: ReversedOutput, ~Copyable {
+    /// Takes a change, and the names of the columns that it has changed as an UPDATE.
+    typealias Take = (RowChanges.Change, _ columns: [String]) throws(ToolError) -> Void
+
+    private let take: Take
+    private var tables: ChangedTableCache
+    private let changes = RowChanges()
+    private let rows = BackwardRows()
+    private var place: EventPlace?
+    private var number: UInt64 = 0
+    private var isInTransaction = false
+    private var failure: ToolError?
+
+    init(_ tables: [TableName: TargetTable], _ take: @escaping Take) {
+        self.tables = ChangedTableCache(tables)
+        self.take = take
+    }
+
+    static var takesTables: Bool { false }
+    static var skipsRefusedValues: Bool { true }
+    mutating func enter(_ format: FileFormat) { tables.enterFile() }
+    func beginStatement() {}
+    func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
+    func endStatement() {}
+    mutating func move(to place: EventPlace) { self.place = place }
+    mutating func endTransaction() { isInTransaction = false }
+    func makeRoom() throws(ToolError) { if let failure { throw failure } }
+    func finish() throws(ToolError) { try makeRoom() }
+
+    mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
+        if !isInTransaction { number += 1 }
+        isInTransaction = true
+        guard let (sql, table) = tables.table(plan), table.layout.hasKey else { return }
+        let source = RowChanges.Source(table, sql, header, plan, at: place, transaction: number)
+        try rows.forEach(of: event, plan) { row in
+            guard failure == nil else { return }
+            changes.removeAll()
+            changes.append(row, of: event, source)
+            var columns: [String] = []
+            // An image that is not FULL has columns after the change that it does not have before it.
+            for index in 0..<(row.event.hasBefore ? row.afterCount : 0) {
+                let column = row.after(index).columnIndex
+                let before = sql.beforeIndices[column]
+                if before < 0 || !row.after(index).isSame(as: row.before(before)) { columns.append(sql.map.columns[column].name ?? "") }
+            }
+            do throws(ToolError) { try take(changes[0], columns) } catch { failure = error }
+        }
+    }
+}

@@ -1,0 +1,132 @@
+import BinlogInput
+import Common
+import LogFormat
+
+/// Changes of rows that are undone together, from the last to the first. It keeps copies, so that they can be tried again.
+final class RowChanges {
+    /// The event of some changes.
+    final class Source {
+        let table: ChangedTable
+        let sql: UndoTable
+        let header: EventHeader
+        let plan: (event: RowsEvent, plan: RowPlan)
+        let place: EventPlace?
+        /// The number of its transaction, from 1.
+        let transaction: UInt64
+        /// Whether the server checks foreign keys while its rows are written.
+        var checksForeignKeys = false
+        /// Nil unless SQL would fire a trigger.
+        var rowEvent: RowEventStatement.Head?
+
+        init(
+            _ table: ChangedTable, _ sql: UndoTable, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan),
+            at place: EventPlace?,
+            transaction: UInt64
+        ) {
+            self.table = table
+            self.sql = sql
+            self.header = header
+            self.plan = plan
+            self.place = place
+            self.transaction = transaction
+        }
+    }
+
+    struct Change {
+        let source: Source
+        fileprivate let bytes: Range<Int>
+        let before: RowImages.Image?
+        let after: RowImages.Image?
+        /// The identity of the row before the change and after it. An INSERT and a DELETE have the same one twice.
+        let oldKey: Chain
+        let key: Chain
+        /// The positions of the columns that an UPDATE has changed, without generated ones.
+        let changed: [Int]
+        /// See ``RowImages/digest(before:after:identity:changed:)``.
+        let digest: UInt64
+        /// The place in the log of a later change that is in the way.
+        var laterOrder: UInt64?
+
+        var table: ChangedTable { source.table }
+    }
+
+    private static let maxBytes = 8 << 20
+    private static let keptBytes = 1 << 20
+
+    let images = RowImages()
+    private(set) var all: [Change] = []
+    private var rows = ByteSink(capacity: 1 << 12)
+    private var tables: [TableName: ChangedTable] = [:]
+    private var changed: [Int] = []
+    private var beforeLast = RowImages.Mark()
+
+    subscript(index: Int) -> Change {
+        _read { yield all[index] }
+        _modify { yield &all[index] }
+    }
+
+    /// Whether the changes use all the memory that they may use.
+    var isFull: Bool { rows.count + images.byteCount + all.count * MemoryLayout<Change>.stride >= Self.maxBytes }
+
+    /// Whether changes of a table may be added: its earlier changes must have the same columns.
+    func accepts(_ table: ChangedTable) -> Bool { tables[table.layout.name].map { $0 === table } ?? true }
+
+    /// Adds the change of a row in an event.
+    func append(_ row: borrowing RowReader, of event: RawSpan, _ source: Source) {
+        let (table, start) = (source.table, rows.count)
+        if all.last?.table !== table { tables[table.layout.name] = table }
+        beforeLast = images.mark
+        rows.append(event.extracting(row.event.rows))
+        let (before, after) = images.add(row, source.sql, table.layout)
+        guard let image = after ?? before else { preconditionFailure("a change has at least one image") }
+        let key = images.identity(of: image, table.layout)
+        var oldKey = key
+        if let before, let after {
+            let differing = (0..<table.writtenCount).lazy.filter { [images] in !images.isSame($0, before, after) }
+            // The changes of a statement share this list.
+            if !differing.elementsEqual(changed) { changed = Array(differing) }
+            if changed.first ?? .max < table.layout.identityCount { oldKey = images.identity(of: before, table.layout) }
+        } else if !changed.isEmpty {
+            changed = []
+        }
+        let digest = images.digest(before: before, after: after, identity: key, changed: changed)
+        all.append(
+            Change(
+                source: source, bytes: start..<rows.count, before: before, after: after, oldKey: oldKey, key: key, changed: changed,
+                digest: digest))
+    }
+
+    /// Takes the last ``append(_:of:_:)`` back.
+    func removeLast() {
+        rows.truncate(to: all.removeLast().bytes.lowerBound)
+        images.cut(to: beforeLast)
+    }
+
+    func removeAll() {
+        all.removeAll(keepingCapacity: true)
+        tables.removeAll(keepingCapacity: true)
+        rows.removeAll(keeping: Self.keptBytes)
+        images.cut(to: RowImages.Mark())
+    }
+
+    /// The images of a change, as its event had them. They are valid until the next change is added.
+    func bytes(of index: Int) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: rows.unsafeBytes[all[index].bytes]) }
+
+    /// Reads a change again.
+    func read(_ index: Int, _ body: (borrowing RowReader, UndoTable) -> Void) {
+        let source = all[index].source
+        var event = source.plan.event
+        event.rows = all[index].bytes
+        source.sql.prepare(for: event)
+        do throws(CodecError) { try Self.read(rows.unsafeBytes.bytes, event, source, body) } catch {
+            preconditionFailure("a row that was read before cannot be read: \(error)")
+        }
+    }
+
+    private static func read(_ bytes: RawSpan, _ event: RowsEvent, _ source: Source, _ body: (borrowing RowReader, UndoTable) -> Void)
+        throws(CodecError)
+    {
+        var row = try RowReader(bytes, event: event, plan: source.plan.plan)
+        while try row.next() { body(row, source.sql) }
+    }
+}

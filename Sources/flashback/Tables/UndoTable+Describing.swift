@@ -1,0 +1,24 @@
+import Common
+
+/// Rows in messages.
+extension UndoTable {
+    private static let maxColumns = 8
+    private static let maxValueBytes = 64
+
+    /// Appends the values by which a person finds a row: its key, or its first columns.
+    ///
+    /// - Parameter isBefore: Whether to show the values from before the change, and not those from after it.
+    func describe(
+        _ row: borrowing RowReader, before isBefore: Bool = false, _ writer: inout ValueWriter, into sink: inout ByteSink
+    ) {
+        for (position, column) in conditionColumns.prefix(Self.maxColumns).enumerated() {
+            assignments.append(column, isFirst: position == 0, to: &sink)
+            let start = sink.count
+            SQLOutput.write(column, before: isBefore, row, self, &writer, into: &sink)
+            guard sink.count - start > Self.maxValueBytes else { continue }
+            sink.truncate(to: start)
+            sink.append("…")
+        }
+        if conditionColumns.count > Self.maxColumns { sink.append(", …") }
+    }
+}
