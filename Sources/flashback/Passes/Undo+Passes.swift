@@ -15,6 +15,8 @@ extension Undo {
         for warning in warnings { preflight.planner.verdict.warn(warning) }
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
+        // The user is asked only once for the password of the server that is both input and target.
+        if inputs == [server?.name] { inputOptions.credentials = server?.credentials }
         inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.

@@ -179,7 +179,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     /// An event of a block that is needed.
     private struct Event {
         enum Kind {
-            case gtid, table, rows, payload, end
+            case gtid, query, table, rows, payload, end
         }
 
         var kind: Kind
@@ -202,8 +202,12 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             let event = events[index]
             let span = bytes.extracting(event.start..<event.start + event.length)
             if let place { order = place.order(at: block.offset + UInt64(event.start)) }
+            if Output.takesOrigins, event.kind == .gtid || event.kind == .query, let source {
+                output.move(to: EventPlace(unit: source, laterInput: block.input, offset: block.offset + UInt64(event.start)))
+            }
             do throws(CodecError) {
                 switch event.kind {
+                case .query: output.note(thread: UInt64(try QueryEvent(decoding: span, checksum: checksum).threadID))
                 case .table: break
                 case .end:
                     output.endTransaction()
@@ -243,9 +247,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 case .transactionPayload: kind = .payload
                 case .gtid, .anonymousGTID, .gtidTagged, .mariaDBGTID: kind = .gtid
                 case .query:
-                    guard header.endsTransaction(cursor.event, checksum) else { continue }
-                    endsStatement = true
-                    kind = .end
+                    endsStatement = header.endsTransaction(cursor.event, checksum)
+                    guard endsStatement || Output.takesOrigins else { continue }
+                    kind = endsStatement ? .end : .query
                 default:
                     endsStatement = header.endsStatement(cursor.event, layout, checksum)
                     if header.rowsType != nil { kind = .rows } else if endsStatement { kind = .end } else { continue }

@@ -7,6 +7,10 @@ protocol ReversedOutput: ~Copyable {
     /// Whether it takes the rows of a table that was altered as they would be today; see ``TableMigration``. Otherwise it takes them as they
     /// are in the log.
     static var takesMigratedRows: Bool { get }
+    /// Whether it uses ``note(thread:)``, and takes the places of the events that begin a transaction.
+    static var takesOrigins: Bool { get }
+    /// Takes the thread of the transaction, after its rows.
+    mutating func note(thread: UInt64)
     /// Begins events of a format.
     mutating func enter(_ format: FileFormat) throws(ToolError)
     /// Begins a statement. The row events that follow belong to it.
@@ -34,6 +38,8 @@ protocol ReversedOutput: ~Copyable {
 extension ReversedOutput where Self: ~Copyable {
     static var takesTables: Bool { true }
     static var takesMigratedRows: Bool { true }
+    static var takesOrigins: Bool { false }
+    func note(thread: UInt64) {}
     func move(to place: EventPlace) {}
     func keepRows(of table: TableMapEvent) {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}

@@ -4,6 +4,47 @@ import MySQLWire
 
 /// The options for a server on which changes are undone or compared.
 struct TargetOptions: ParsableArguments {
+    enum ConflictAction: String, ExpressibleByArgument, CaseIterable { case skip, overwrite }
+
+    /// The value of `--part-rows`.
+    struct PartRows: ExpressibleByArgument {
+        /// At least 1; nil for all rows.
+        let count: Int?
+
+        init?(argument: String) {
+            count = Int(argument)
+            guard argument == "all" || count ?? 0 > 0 else { return nil }
+        }
+    }
+
+    @Option(
+        help: ArgumentHelp(
+            "Repair an accident on this server, mysql://user@host:port, while the application goes on: list the selected transactions, "
+                + "ask, and put back the columns that they changed. Later changes stay.", valueName: "URL"))
+    var repair: String?
+
+    @Flag(help: "With --repair or --apply: do not ask.")
+    var yes = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: skip or overwrite rows whose wrong values were changed since. --apply with this option means --repair --yes. "
+                + "(default: skip)", valueName: "action"))
+    var onConflict: ConflictAction?
+
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: list skipped and overwritten rows in this new file, as JSON lines. (default: a file in the current folder)",
+            valueName: "file"), completion: .file())
+    var conflicts: String?
+
+    @Option(
+        help: ArgumentHelp("With --repair: commit after at most this many rows; all for one transaction. (default: 5000)", valueName: "n"))
+    var partRows: PartRows?
+
+    @Option(help: ArgumentHelp("With --repair: pause while this replica lags more than 5 seconds. May be repeated.", valueName: "URL"))
+    var replica: [String] = []
+
     @Option(
         help: ArgumentHelp(
             "Undo the changes on this server, mysql://user@host:port, one transaction at a time. Each is committed only if its rows have "
@@ -21,12 +62,12 @@ struct TargetOptions: ParsableArguments {
     @Flag(help: "With --verify: compare the rows with their values before the first change, to check an undoing by SQL or a binlog.")
     var undone = false
 
-    @Flag(help: "With --apply: undo everything in one transaction, and roll it back.")
+    @Flag(help: "With --repair: only print the list and the plan. With --apply: undo everything in one transaction, and roll it back.")
     var dryRun = false
 
     @Flag(
         help: ArgumentHelp(
-            "With --apply: keep the undoing out of the binary log, so that no replica gets it. The progress is then in "
+            "With --repair or --apply: keep the undoing out of the binary log, so that no replica gets it. The progress is then in "
                 + "kingbus_flashback_local."))
     var disableLogBin = false
 
@@ -36,7 +77,7 @@ struct TargetOptions: ParsableArguments {
                 + "or end XA transactions. A node does this for a former primary."))
     var rewind = false
 
-    @Option(help: ArgumentHelp("With --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
+    @Option(help: ArgumentHelp("With --repair, --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
     var targetUuid: String?
 
     /// For a node. It may have been paused, so that the next leader has ended its session and made the server the primary again.
@@ -44,16 +85,30 @@ struct TargetOptions: ParsableArguments {
     var whileSession: UInt64?
 
     /// The server's URL.
-    var url: String? { apply ?? verify }
+    var url: String? { repair ?? apply ?? verify }
+    /// The server's URL if the command is a repair.
+    var repairURL: String? { repair ?? (onConflict == nil ? nil : apply) }
+    /// Whether a repair runs without a question.
+    var isConfirmed: Bool { yes || apply != nil }
 
     func validate() throws {
-        guard !dryRun || apply != nil else { throw ValidationError("--dry-run is only for --apply") }
+        guard [repair, apply, verify].count(where: { $0 != nil }) <= 1 else {
+            throw ValidationError("--repair, --apply and --verify cannot be combined")
+        }
+        for (option, isGiven) in [
+            ("--dry-run", dryRun), ("--disable-log-bin", disableLogBin), ("--yes", yes), ("--on-conflict", onConflict != nil),
+        ] {
+            guard !isGiven || repair ?? apply != nil else { throw ValidationError("\(option) is only for --repair and --apply") }
+        }
+        for (option, isGiven) in [("--conflicts", conflicts != nil), ("--part-rows", partRows != nil), ("--replica", !replica.isEmpty)] {
+            guard !isGiven || repairURL != nil else { throw ValidationError("\(option) is only for --repair") }
+        }
         guard !undone || verify != nil else { throw ValidationError("--undone is only for --verify") }
-        guard !disableLogBin || apply != nil else { throw ValidationError("--disable-log-bin is only for --apply") }
+        guard !rewind || repairURL == nil else { throw ValidationError("--rewind is only for --apply, without --on-conflict") }
         guard !rewind || disableLogBin && !dryRun else { throw ValidationError("--rewind needs --disable-log-bin, and has no --dry-run") }
-        guard targetUuid == nil || url != nil else { throw ValidationError("--target-uuid is only for --apply and --verify") }
-        guard apply == nil || verify == nil else { throw ValidationError("--apply and --verify cannot be combined") }
-        guard let url else { return }
-        do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }
+        guard targetUuid == nil || url != nil else { throw ValidationError("--target-uuid is only for --repair, --apply and --verify") }
+        for url in [url].compactMap(\.self) + replica {
+            do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }
+        }
     }
 }

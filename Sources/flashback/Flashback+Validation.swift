@@ -1,0 +1,99 @@
+import ArgumentParser
+import BinlogInput
+import ClusterAPI
+import Common
+import MySQLWire
+
+/// Command lines that are refused before anything is read.
+extension Flashback {
+    func validate() throws {
+        guard !inputs.isEmpty || target.repairURL != nil else {
+            throw ValidationError("name a file, a data directory, or - for stdin; or a server with --repair mysql://user@host")
+        }
+        if let url = target.repairURL { try validateRepair(at: url) }
+        guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
+        guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
+        try filter.checkPositions(in: inputs.isEmpty ? [target.repairURL ?? ""] : inputs)
+        try archive.check(inputs)
+        if target.url != nil {
+            guard !check, outputFile == nil, output == .sql, schema == nil else {
+                throw ValidationError(
+                    "--repair, --apply and --verify do not write a file, and know the tables from the server; leave out --check, "
+                        + "--output, -o and --schema"
+                )
+            }
+        }
+        if target.rewind {
+            let transactions = try filter.transactions()
+            guard transactions.included != nil, try filter.rows().isEmpty, try filter.rewrite().isEmpty, transactions.excluded == nil,
+                transactions.since == nil, transactions.until == nil, transactions.serverID == nil, filter.startPosition == 0,
+                filter.stopPosition == nil, notIn == nil
+            else { throw ValidationError("--rewind undoes whole transactions; select them with --gtid, and leave out the other filters") }
+        }
+        guard oldSchema == nil || schema != nil || target.url != nil else {
+            throw ValidationError("--old-schema is compared with the tables of today; add --schema")
+        }
+        guard oldSchema == nil || oldSchema != schema ?? target.url else {
+            throw ValidationError("--old-schema names the tables of today; name a dump or a server from before the tables were altered")
+        }
+        guard !stopOnMissingRow || output == .sql && target.url == nil else {
+            throw ValidationError("--stop-on-missing-row is only for sql output; --apply always stops there")
+        }
+        guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults is not for binlog output") }
+        guard zone.writerTimeZone == nil || output == .sql else {
+            throw ValidationError("--writer-time-zone is not for binlog output; set time_zone in the session that applies it")
+        }
+        if noPrimaryKey {
+            guard output == .sql, target.url == nil else { throw ValidationError("--no-primary-key is only for sql output") }
+            guard try filter.rows().changes == [.delete] else {
+                throw ValidationError(
+                    "--no-primary-key is only for deleted rows, because other changes are undone by the old keys; add --type delete")
+            }
+        }
+        if target.apply != nil, target.repairURL == nil, !target.dryRun, filter.hasRelativeTimes {
+            let transactions = try filter.transactions()
+            let times = [("--since", transactions.since), ("--until", transactions.until)]
+            let fixed = times.compactMap { option, time in time.map { "\(option) \(Self.absolute($0))" } }
+            throw ValidationError(
+                "--apply needs absolute times, so that the same command continues after an interruption: write "
+                    + "\(fixed.joined(separator: " ")); or use --repair instead of --apply, which lists the changes and asks")
+        }
+        if let notIn {
+            do throws(ClusterError) { _ = try AdminClient.endpoints(parsing: notIn) } catch { throw ValidationError("--not-in: \(error)") }
+            let transactions = try filter.transactions()
+            guard try filter.rows().isEmpty, transactions.included == nil, transactions.excluded == nil, transactions.since == nil,
+                transactions.until == nil, transactions.serverID == nil, filter.startPosition == 0, filter.stopPosition == nil
+            else { throw ValidationError("--not-in selects exactly the transactions that the cluster lacks; leave out the other filters") }
+        }
+        for input in inputs + [schema, oldSchema].compactMap(\.self) where MySQLURL.isURL(input) {
+            do { _ = try MySQLURL(parsing: input) } catch { throw ValidationError(error.reason) }
+        }
+    }
+
+    private func validateRepair(at url: String) throws {
+        // The parser has checked the URL. Its password must not be printed.
+        let server = (try? MySQLURL(parsing: url).withoutPassword) ?? "URL"
+        guard notIn == nil else { throw ValidationError("--not-in is for a former primary; use --apply or SQL output for it") }
+        guard try selectsTransactions() else {
+            let tables = filter.table.map { " --table \($0)" }.joined()
+            throw ValidationError(
+                "say when the accident happened: flashback --repair \(server)\(tables) --since -15m lists the last 15 minutes and asks; "
+                    + "or name it with --gtid or --thread")
+        }
+        guard !inputs.contains("-") || target.isConfirmed else {
+            throw ValidationError("--repair cannot ask while it reads the binlog from stdin; name a file, or add --yes")
+        }
+    }
+
+    /// Whether an option selects transactions, and not only their tables and rows.
+    func selectsTransactions() throws -> Bool {
+        let transactions = try filter.transactions()
+        return !filter.gtid.isEmpty || transactions.since != nil || transactions.until != nil || transactions.serverID != nil
+            || !filter.thread.isEmpty || filter.startPosition > 0 || filter.stopPosition != nil
+    }
+
+    /// A time as the value of an option, in whole seconds.
+    ///
+    /// - Parameter microseconds: Since 1970.
+    static func absolute(_ microseconds: UInt64) -> String { CandidateText.time(microseconds / 1_000_000).replacing(" ", with: "T") + "Z" }
+}
