@@ -1,8 +1,13 @@
 import Common
+import Glibc
 import Terminal
 
 /// The binlog file that is written. Threads append events to it in turn, and it fills in what depends on their positions.
 final class BinlogFile: @unchecked Sendable {  // Only the thread whose turn it is uses it.
+    /// The time of all events, in seconds since 1970. MySQL 5.7 and MariaDB log the undoing with the time of its events. With the time of
+    /// the undone change, `--since` would not find it.
+    private static let timestamp = UInt32(clamping: time(nil))
+
     private var file: OutputFile
     private var format: FormatDescriptionEvent?
     @exclusivity(unchecked) private var xid: UInt64 = 0
@@ -51,8 +56,9 @@ final class BinlogFile: @unchecked Sendable {  // Only the thread whose turn it 
         try file.write(events.bytes)
     }
 
-    /// Writes the end position and the checksum of an event, and the number of the transaction that it ends.
+    /// Writes the time, the end position and the checksum of an event, and the number of the transaction that it ends.
     private func complete(_ event: UnsafeMutableRawBufferPointer, at offset: UInt64, trailer: Int) {
+        event.storeBytes(of: Self.timestamp.littleEndian, as: UInt32.self)
         let end = UInt32(truncatingIfNeeded: offset + UInt64(event.count))
         event.storeBytes(of: end.littleEndian, toByteOffset: EventHeader.endPositionOffset, as: UInt32.self)
         if event[EventHeader.typeOffset] == EventType.xid.rawValue {

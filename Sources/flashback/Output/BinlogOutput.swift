@@ -7,6 +7,9 @@ import Common
 /// anonymous ones if gtid_mode is ON (error 1782). Without GTID events, the server assigns its own GTIDs.
 struct BinlogOutput: SharedOutput, ~Copyable {
     private static let flushBytes = 2 << 20
+    /// `mysqlbinlog` sends all events of a statement in one packet, which must fit into the server's max_allowed_packet. So a statement
+    /// ends after this many bytes, and the transaction continues with another one.
+    private static let maxStatementBytes = 256 << 10
 
     private let file: BinlogFile
     private let queue: WorkQueue
@@ -25,8 +28,8 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     private var tables = ByteSink(capacity: 1 << 10)
     /// The offset in ``sink`` of the last row event, as long as this may be the last one of its statement.
     private var pending: Int?
-    /// The timestamp of the last event.
-    private var timestamp: UInt32 = 0
+    /// The size of the row events of the statement up to now.
+    private var statementBytes = 0
     private var serverID: UInt32 = 0
 
     /// - Parameters:
@@ -70,15 +73,18 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        timestamp = header.timestamp
         serverID = header.serverID
         beginTransaction()
-        if !isInStatement { sink.append(tables) }
+        if !isInStatement {
+            sink.append(tables)
+            statementBytes = 0
+        }
         isInStatement = true
         let start = sink.count
         try reversal.append(event, header, plan, layout: layout, checksum: checksum, into: &sink)
         Self.appendRoom(for: checksum, to: &sink)
         pending = start
+        statementBytes += sink.count - start
     }
 
     private static func appendRoom(for checksum: ChecksumAlgorithm, to sink: inout ByteSink) {
@@ -99,10 +105,11 @@ struct BinlogOutput: SharedOutput, ~Copyable {
         endStatement()
         guard isInTransaction else { return }
         isInTransaction = false
-        Self.append(xidEvent, timestamp: timestamp, serverID: serverID, to: &sink)
+        Self.append(xidEvent, serverID: serverID, to: &sink)
     }
 
     mutating func makeRoom() throws(ToolError) {
+        if statementBytes >= Self.maxStatementBytes { endStatement() }
         // The statement has another event. So the last one does not get the flag for the end of the statement.
         pending = nil
         if sink.count >= Self.flushBytes { try flush() }
@@ -146,15 +153,14 @@ struct BinlogOutput: SharedOutput, ~Copyable {
     private mutating func beginTransaction() {
         guard !isInTransaction else { return }
         isInTransaction = true
-        Self.append(beginEvent, timestamp: timestamp, serverID: serverID, to: &sink)
+        Self.append(beginEvent, serverID: serverID, to: &sink)
     }
 
-    /// Appends a new event with a timestamp and a server id.
-    private static func append(_ event: [UInt8], timestamp: UInt32, serverID: UInt32, to sink: inout ByteSink) {
+    /// Appends a new event with a server id.
+    private static func append(_ event: [UInt8], serverID: UInt32, to sink: inout ByteSink) {
         let start = sink.count
         sink.append(contentsOf: event)
         sink.overwrite(start..<sink.count) {
-            $0.storeBytes(of: timestamp.littleEndian, as: UInt32.self)
             $0.storeBytes(of: serverID.littleEndian, toByteOffset: EventHeader.serverIDOffset, as: UInt32.self)
         }
     }
