@@ -23,6 +23,9 @@ package struct FileWalk: ~Copyable {
     /// Whether the end positions in the event headers are positions in this file. In a relay log, they are positions in a file of the
     /// source.
     private var hasOwnPositions = false
+    /// How many bytes the positions skip before the first transaction; see ``checkPosition(_:)``.
+    private var skippedBytes: UInt32 = 0
+    private var hasPreviousGTIDs = false
 
     /// The entry that the walk is in; nil before the first, and in a file without entries.
     package private(set) var entry: StoredHeader? {
@@ -162,10 +165,19 @@ package struct FileWalk: ~Copyable {
     }
 
     /// Checks that the event ends where its header says. A relay log and a segment have the positions of another server.
-    package func checkPosition(_ header: EventHeader) throws(CodecError) {
+    ///
+    /// After a failover, a node serves the new primary's file without the transactions that its log had already, and without
+    /// PREVIOUS_GTIDS. The positions in a copy of that file skip these bytes before the first GTID event.
+    package mutating func checkPosition(_ header: EventHeader) throws(CodecError) {
         guard hasOwnPositions, entry == nil, header.endPosition != 0, !header.flags.contains(.artificial) else { return }
         let end = reader.offset + UInt64(header.eventLength)
-        guard header.endPosition == UInt32(truncatingIfNeeded: end) else {
+        if transaction == nil {
+            if header.type == .previousGTIDs { hasPreviousGTIDs = true }
+            if !hasPreviousGTIDs, header.type.opensGroup || header.type == .rotate, header.endPosition > end {
+                skippedBytes = header.endPosition - UInt32(end)
+            }
+        }
+        guard header.endPosition == UInt32(truncatingIfNeeded: end) &+ skippedBytes else {
             throw CodecError(.invalid, at: 0, "the event ends at byte \(end), but its header says \(header.endPosition)")
         }
     }

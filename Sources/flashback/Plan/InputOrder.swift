@@ -131,6 +131,8 @@ struct InputOrder {
                 return "between \(last.path) and \(current.path), files are missing: their changes are not taken into account"
             }
         }
+        // A node's first file after a failover has GTIDs and does not list the earlier ones. The new primary began it before the failover.
+        if current.hasGTIDs, current.previous == nil { return nil }
         guard !isLater, current.time < last.time else { return nil }
         return "\(current.path) says that it was begun before \(last.path), so it should be named before it"
     }
