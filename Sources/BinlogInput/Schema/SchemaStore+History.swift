@@ -33,7 +33,14 @@ extension SchemaStore {
     package func match(_ map: inout TableMapEvent, at order: UInt64) -> Match {
         if let match = matchWatched(&map, at: order) { return match }
         guard let history = monitor.locked({ log?.history }) else { return matchToday(&map) }
-        return match(&map, at: order, history)
+        let original = map
+        let match = match(&map, at: order, history)
+        // A file may be older than statements of the log. Its columns then have the wrong places or values, although their types fit.
+        guard !isLive, original.columns.contains(where: { $0.name == nil }), map.columns != original.columns,
+            let statement = history.statementMissingInSchema(database: map.database, table: map.table, at: order)
+        else { return match }
+        map = original
+        return .different("it does not show the effect of \(statement); use a newer dump, or append the statement to the file")
     }
 
     fileprivate func match(_ map: inout TableMapEvent, at order: UInt64, _ history: TableHistory) -> Match {

@@ -4,7 +4,7 @@ import Common
 enum SchemaText {
     /// - Throws: the errors of ``TableSchema/tables(parsing:)``. If a name is not UTF-8, `unsupported` with the offset of the wrong byte.
     static func tables(parsing text: [UInt8]) throws(CodecError) -> [TableSchema] {
-        let text = withoutDownMigrations(text)
+        let text = withDatabasesOfHeaders(withoutDownMigrations(text))
         let tables: [TableSchema]
         do { tables = try TableSchema.tables(parsing: text) } catch {
             guard let found = tablesAfterTitle(text) ?? tablesOfBatch(text) else { throw error }
@@ -14,6 +14,25 @@ enum SchemaText {
             throw misencoded(name, in: text)
         }
         return tables
+    }
+
+    // MARK: - Several dumps in one file
+
+    /// A dump of one database has no USE, and names the database only in its header: `-- Host: db1    Database: shop`. If the file has
+    /// dumps of several databases, this replaces each header with a USE of the same length. A single dump fits a database of any name.
+    private static func withDatabasesOfHeaders(_ text: [UInt8]) -> [UInt8] {
+        let headers = text.split(separator: UInt8(ascii: "\n")).compactMap { line -> (line: Range<Int>, database: String)? in
+            guard line.starts(with: "-- Host: ".utf8), let label = line.firstRange(of: " Database: ".utf8) else { return nil }
+            return (line.indices, String(decoding: line[label.upperBound...], as: UTF8.self).asTyped)
+        }
+        guard Set(headers.map(\.database)).count > 1 else { return text }
+        var result = text
+        for (line, database) in headers where !database.isEmpty {
+            let use = Array("USE `\(database.replacing("`", with: "``"))`;".utf8)
+            guard use.count <= line.count else { continue }
+            result.replaceSubrange(line, with: use + repeatElement(UInt8(ascii: " "), count: line.count - use.count))
+        }
+        return result
     }
 
     // MARK: - Migrations

@@ -123,7 +123,12 @@ public struct TableHistory: Sendable {
 
     /// Takes the definitions that tables had before the first statement. It must be called before that statement is added.
     package mutating func begin(with tables: [TableSchema]) {
-        lives.former = FormerTables(tables)
+        let namesakes = Dictionary(grouping: today.values) { $0.name.lowercased() }
+        lives.former = FormerTables(tables) { table in
+            namesakes[table.name.lowercased(), default: []].filter {
+                $0.database.isEmpty || table.database.isEmpty || $0.database.lowercased() == table.database.lowercased()
+            }
+        }
         for index in folded.indices { folded[index].begin(with: tables) }
     }
 

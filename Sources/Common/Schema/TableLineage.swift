@@ -307,6 +307,16 @@ struct TableLineage: Sendable {
 
     private mutating func alter(_ name: TableName, _ edits: Result<[ColumnEdit], Gap>, _ index: Int) {
         let life = life(of: name)
+        if lives[life].birth == nil, lives[life].steps.isEmpty, former.isOfToday(name),
+            case .success(let before) = lives[life].origin,
+            case .success(let after) = lives[life].origin.applying(Step(statement: index, edits: edits)),
+            before.columns.compactMap(\.definition).isDeclared(like: after.columns.compactMap(\.definition)),
+            after.columns.contains(where: { $0.redefined == index })
+        {
+            // The user's definition already has the effect of the statement, so it may be from after the statement.
+            let gap = Gap("the old schema shows the table of today", by: index, remedy: .oldSchema)
+            (lives[life].origin, lives[life].latest) = (.failure(gap), .failure(gap))
+        }
         lives[life].steps.append(Step(statement: index, edits: edits))
         lives[life].lastChange = index
         setLatest(lives[life].latest.applying(lives[life].steps[lives[life].steps.count - 1]), of: life)
