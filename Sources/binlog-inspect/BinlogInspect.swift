@@ -23,6 +23,8 @@ struct BinlogInspect: ParsableCommand {
             session do not matter. If a change cannot be written (a file that LOAD DATA read, or columns whose names are not in the \
             binlog), the script ends there, with exit code 1.
 
+            transactions prints one line for each transaction: its time, GTID, thread, rows, tables, changed columns and statement.
+
             summary counts rows by table, and shows the largest and the longest transactions.
 
             Only the committed transactions of a data directory are printed, unless you add --uncommitted.
@@ -33,6 +35,7 @@ struct BinlogInspect: ParsableCommand {
               binlog-inspect --since -15m --table shop.orders --type delete --where 'id=42' binlog.000012
               binlog-inspect --format json --database shop binlog.000012 | jq .after
               binlog-inspect --format sql --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23-25 binlog.000012 | mysql
+              binlog-inspect --format transactions --since -15m --table shop.items --changed price binlog.000012
               binlog-inspect --format summary binlog.0000*
               binlog-inspect --history shop.orders --where 'id=42' ./kingbus-data
               binlog-inspect --verify ./kingbus-data > /dev/null && echo intact
@@ -51,7 +54,7 @@ struct BinlogInspect: ParsableCommand {
     )
 
     enum Format: String, ExpressibleByArgument, CaseIterable {
-        case text, json, sql, summary
+        case text, json, sql, summary, transactions
 
         var options: PrintOptions.Format {
             switch self {
@@ -59,6 +62,7 @@ struct BinlogInspect: ParsableCommand {
             case .json: .json
             case .sql: .sql
             case .summary: .summary
+            case .transactions: .transactions
             }
         }
     }
@@ -87,12 +91,12 @@ struct BinlogInspect: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Print the history of the rows of this table that --where selects: time, user, statement and columns of each change, and how "
+            "Print the history of the rows of this table that --where selects: time, thread, statement and columns of each change, and how "
                 + "to undo it.",
             valueName: "db.table"))
     var history: String?
 
-    @Flag(help: "Print whole statements in text and in --history, each on one line, with line ends as \\n.")
+    @Flag(help: "Print whole statements in text, transactions and --history, each on one line, with line ends as \\n.")
     var fullStatements = false
 
     @Option(help: ArgumentHelp("Print at most this many events, lines of json, or changes as sql.", valueName: "n"))
@@ -203,8 +207,9 @@ struct BinlogInspect: ParsableCommand {
         }
         guard zone.writerTimeZone == nil || format == .sql else { throw ValidationError("--writer-time-zone is only for --format sql") }
         guard history == nil || format == .text else { throw ValidationError("--history has its own format; leave out --format") }
-        guard !fullStatements || format == .text else {
-            throw ValidationError("--full-statements is only for text and --history; json and sql always print whole statements")
+        guard !fullStatements || format == .text || format == .transactions else {
+            throw ValidationError(
+                "--full-statements is only for text, transactions and --history; json and sql always print whole statements")
         }
         guard !inputs.isEmpty else { throw ValidationError("name a file, a data directory, or - for stdin") }
         for input in inputs + [schema].compactMap(\.self) where MySQLURL.isURL(input) {
@@ -251,7 +256,8 @@ struct BinlogInspect: ParsableCommand {
         options.print.writerZone = zone.writerTimeZone
         options.print.showsWholeStatements = fullStatements
         options.print.statementCharset = statementCharset.flatMap { Charset(name: $0) } ?? .unknown
-        options.print.schemaName = schema.map(Self.shown)
+        options.print.inputArguments = archive.arguments
+        options.hints.ignoresCase = lowerCaseTableNames?.ignoresCase
         options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         do throws(ToolError) {
             options.archives = try archive.open(
@@ -265,7 +271,7 @@ struct BinlogInspect: ParsableCommand {
                 ) { [logLevel] line in
                     LogLevel.warning.logLine(line.onOneLine, tool: "binlog-inspect", threshold: logLevel)
                 }
-                options.print.schema?.hints.ignoresCase = lowerCaseTableNames?.ignoresCase
+                options.print.schema?.hints = options.hints
             }
             let files = inputs.compactMap(InputKind.files).flatMap(\.self)
             let output = ResultFile(try OutputFile(path: resultFile, mode: OutputFile.mode(replacing: resultFile, inputs: files)))

@@ -4,11 +4,17 @@ import Common
 import Terminal
 
 /// Passes the statements of the log that alter tables to the schema. This is done before rows are printed. With `--follow`, or if an input
-/// cannot be read twice, it is done while the inputs are read.
+/// cannot be read twice, it is done while the inputs are read. Without a schema, the statements go to ``CreatedTables``.
 struct DefinitionFeed {
     /// Nil if there is no schema, or if the output does not need the names of columns.
     private let schema: SchemaStore?
     private let isWatching: Bool
+    /// Makes an empty ``created``; nil if there is a schema, or if the log cannot give the names of columns.
+    private let makeCreated: (() -> CreatedTables)?
+    /// The tables that were created since the last gap in the inputs.
+    private(set) var created: CreatedTables?
+    /// The last file, and the index of its last log entry; 0 if it has no entries.
+    private var last: (name: NumberedName?, entry: UInt64) = (nil, 0)
     /// The maximum number of bytes to search in the files after the inputs. The user waits for the first line during this search, and a
     /// folder may have hundreds of gigabytes of such files.
     private static let maxLaterBytes: UInt64 = 2 << 30
@@ -19,6 +25,10 @@ struct DefinitionFeed {
         schema = namesNoColumns ? nil : options.print.schema
         let isReadableTwice = inputs.allSatisfy(InputKind.isReadableTwice)
         isWatching = options.follows || !isReadableTwice
+        // A server does not send the transactions that the filters leave out.
+        let hasGaps = !options.filter.isEmpty && inputs.contains { InputKind(of: $0) == .server }
+        let (rewrite, hints) = (options.print.rewrite, options.hints)
+        makeCreated = namesNoColumns || hasGaps || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
         guard let schema else { return }
         guard !isWatching else {
             schema.watch()
@@ -33,27 +43,43 @@ struct DefinitionFeed {
             logLine: options.logLine)
     }
 
-    /// The place in the log of a file that is begun.
-    func place(of path: String) -> FilePlace { (isWatching ? schema?.begin(path) : schema?.place(of: path)) ?? .end }
+    /// Begins a file, and returns its place in the log.
+    mutating func begin(_ file: InputFile) -> FilePlace {
+        guard let makeCreated else { return (isWatching ? schema?.begin(file.path) : schema?.place(of: file.path)) ?? .end }
+        let name = NumberedName(ofFile: file.path)
+        let isNextName = name != nil && name?.stem == last.name?.stem && name?.number == last.name.map { $0.number &+ 1 }
+        let isNext = file.bounds == nil ? isNextName : last.entry > 0 && last.entry == file.progress.last
+        if !isNext || created == nil { created = makeCreated() }
+        last = (name, 0)
+        return created?.begin(file.path) ?? .end
+    }
+
+    /// Ends the file that was begun last.
+    mutating func end(_ file: InputFile) { last.entry = file.progress.last }
 
     /// Takes the QUERY event that the reader is at, compressed or not.
     ///
     /// - Returns: A line for each table that was printed with wrong columns, according to the statement.
     func take(_ header: EventHeader, _ walk: inout FileWalk, gtid: @autoclosure () -> String?) throws(CodecError) -> [String] {
-        guard isWatching, let schema else { return [] }
-        let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
+        guard created != nil || isWatching && schema != nil else { return [] }
         if header.type == .queryCompressed {
             guard try walk.loadStatement() else { return [] }
             var expander = CompressedEventReader()
             try expander.decompress(walk.reader.head, checksum: walk.reader.checksum)
             let query = try QueryEvent(decoding: expander.event, checksum: .none)
-            return schema.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid())
+            return take(query, header, walk, gtid: gtid())
         }
         // Nearly every statement of a binlog is a BEGIN.
         let checksum = walk.reader.checksum
         guard TableStatement.mayConcernTables(try QueryEvent(decoding: walk.reader.head, checksum: checksum).query) else { return [] }
         _ = try walk.loadStatement()
         let query = try QueryEvent(decoding: walk.reader.head, checksum: checksum)
-        return schema.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid())
+        return take(query, header, walk, gtid: gtid())
+    }
+
+    private func take(_ query: borrowing QueryEvent, _ header: EventHeader, _ walk: borrowing FileWalk, gtid: String?) -> [String] {
+        let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
+        created?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset)
+        return schema?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid) ?? []
     }
 }

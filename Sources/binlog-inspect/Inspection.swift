@@ -9,6 +9,7 @@ import Terminal
 struct InspectOptions {
     var filter = TransactionFilter()
     var print = PrintOptions()
+    var hints = TableHints()
     var verify = false
     var showsUncommitted = false
     /// Characters of the bars in a summary; 0 for no bars.
@@ -130,7 +131,7 @@ struct Inspection: ~Copyable {
             for note in matches.notes(hasReadAll: options.stopPosition == nil, hasReadExcluded: !hasServer) { options.logLine(note) }
         }
         let rows = options.print.rows
-        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
+        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
         for note in rows.sightings.notes(on: rows, tableOption: options.print.format == .history ? "--history" : "--table") {
             options.logLine(note)
         }
@@ -193,13 +194,19 @@ struct Inspection: ~Copyable {
         split = nil
         hasNotedRest = false
         if options.print.format == .text, !hasHeading { writer.addComment("\(EventText.heading)") }
+        if options.print.format == .transactions, !hasHeading { writer.addComment(Printer.transactionsHeading) }
         hasHeading = true
         let part = nextPart
         nextPart = Part()
-        let place = definitions?.place(of: file.path) ?? .end
+        let place = definitions?.begin(file) ?? .end
+        defer { definitions?.end(file) }
         writer.enter(
-            InspectedFile(path: file.path, name: file.archived?.fileName, input: file.argument, place: place), isInside: writer.isOpen)
-        if options.filter.wantsOthers || options.verify { writer.addComment("# \(file.path == "-" ? "stdin" : file.path)\n") }
+            InspectedFile(
+                path: file.path, name: file.archived?.fileName, input: file.argument, place: place, created: definitions?.created),
+            isInside: writer.isOpen)
+        if options.filter.wantsOthers || options.verify, options.print.format != .transactions {
+            writer.addComment("# \(file.path == "-" ? "stdin" : file.path)\n")
+        }
         do throws(ToolError) {
             guard try read(&walk, file, part) else { return false }
             if walk.reader.offset < part.start {
@@ -257,7 +264,8 @@ struct Inspection: ~Copyable {
         let file = writer.file
         writer.enter(
             InspectedFile(
-                path: file.path, name: file.name, input: file.input, place: file.place, description: walk.description,
+                path: file.path, name: file.name, input: file.input, place: file.place, created: file.created,
+                description: walk.description,
                 checksum: walk.reader.checksum),
             isInside: walk.isInTransaction && walk.isWanted)
         // GTIDs of the other kind of server match nothing. That is reported once.
@@ -286,7 +294,7 @@ struct Inspection: ~Copyable {
         // With --follow, the reading may never end, so this is reported now.
         guard let reason = rows.sightings.obstacle(to: rows) else { return }
         hasReportedColumns = true
-        options.logLine("--where finds nothing so far: \(reason)")
+        options.logLine("\(rows.conditionOptions) finds nothing so far: \(reason)")
     }
 
     private mutating func end(_ walk: inout FileWalk) throws(ToolError) {

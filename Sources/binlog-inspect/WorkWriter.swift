@@ -32,7 +32,7 @@ struct WorkWriter: ~Copyable {
     init(_ options: InspectOptions, output: ResultFile) {
         let print = options.print
         isSummary = print.format == .summary
-        countsOnly = isSummary && print.interval == nil && !options.verify
+        countsOnly = isSummary && print.interval == nil && print.rows.threads.isEmpty && !options.verify
         checksValues = !isSummary || options.verify
         readsAll = options.verify
         // To count lines, one thread must print all of them.

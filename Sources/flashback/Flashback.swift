@@ -159,6 +159,7 @@ struct Flashback: ParsableCommand {
         guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
         guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
         try filter.checkPositions(in: inputs)
+        try filter.checkThatGTIDsAreNamed()
         try archive.check(inputs)
         if target.url != nil {
             guard !check, outputFile == nil, output == .sql, schema == nil else {

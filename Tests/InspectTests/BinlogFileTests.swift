@@ -227,11 +227,11 @@ import Testing
         #expect(
             shown.lines.contains { line in
                 line.hasPrefix("    undo ") && line.hasSuffix(path)
-                    && line.contains(" flashback --gtid bea2301e-e585-11f1-805c-02fc00000001:12 --table r.special --where 'id=1' ")
+                    && line.contains("@PRIMARY --gtid bea2301e-e585-11f1-805c-02fc00000001:12 --table r.special --where 'id=1' ")
             })
     }
 
-    @Test("the command to undo a change without a GTID has the position of its transaction, and the schema")
+    @Test("the command to undo a change without a GTID has the position of its transaction, and the key of the archive")
     func historyWithoutGTID() throws {
         var file = ScriptedFile()
         let start = file.bytes.count
@@ -242,11 +242,12 @@ import Testing
         let folder = try TemporaryFolder()
         let path = try folder.write(file.bytes)
         var options = PrintOptions(format: .history, rows: RowFilter(tables: [TablePattern("d.t")]))
-        options.schemaName = "mysql://reader@db1"
+        options.inputArguments = ["--key-file", "a key"]
         let undo = try Inspected([path], InspectOptions(print: options)).lines.first { $0.hasPrefix("    undo ") }
         #expect(
             undo?.hasSuffix(
-                " flashback --start-position \(start) --stop-position \(start + 1) --table d.t --schema 'mysql://reader@db1' \(path)")
+                " flashback --repair mysql://USER@PRIMARY --start-position \(start) --stop-position \(start + 1) --table d.t "
+                    + "--key-file 'a key' \(path)")
                 == true, "\(undo ?? "")")
     }
 

@@ -114,7 +114,7 @@ import Testing
         #expect(shown.error == nil)
         let texts = ["transaction 0-1-7 was never finished", "the file ends inside transaction 0-1-9"]
         switch format {
-        case .text, .history: #expect(texts.allSatisfy { shown.lines.contains("# note: \($0)") } && told.isEmpty)
+        case .text, .history, .transactions: #expect(texts.allSatisfy { shown.lines.contains("# note: \($0)") } && told.isEmpty)
         case .sql:
             #expect(texts.allSatisfy { shown.lines.contains("# note: \($0)") })
             #expect(told == texts.map { "\(path): \($0)" })

@@ -8,13 +8,15 @@ import Common
 /// ``ConditionParser`` describes the syntax. The meaning of a value depends on the column: see ``ConditionCompiler``.
 package struct RowCondition: Sendable {
     /// The text on the command line.
-    package let text: String
+    package private(set) var text: String
     let expression: LogicalExpression<ConditionTest>
     /// The columns in the condition. Each test has the index of its column.
     let columns: [ConditionColumn]
     /// Possible reasons why no row matches.
     let hints: [String]
     let nearMiss = NearMiss()
+    /// Whether it is a `--changed`. Then ``text`` names the only column, and ``expression`` is not used.
+    package private(set) var isChange = false
 
     /// - Throws: ``ParseError`` if a part of the text cannot be parsed. No part is ignored.
     package init(parsing text: String) throws(ParseError) {
@@ -23,6 +25,15 @@ package struct RowCondition: Sendable {
         columns = parser.columns
         hints = parser.hints
         self.text = text
+    }
+
+    /// The condition that an update changes a column; nil if the text is not the name of one column.
+    init?(changed name: String) {
+        guard !name.contains(",") || name.contains("`"), let test = try? Self(parsing: "\(name) IS NULL"), test.columns.count == 1,
+            case .test = test.expression
+        else { return nil }
+        self = test
+        (text, isChange) = (name, true)
     }
 
     /// Why a condition cannot be parsed, or cannot be compared with the columns of a table.

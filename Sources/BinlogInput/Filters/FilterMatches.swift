@@ -48,6 +48,7 @@ package final class FilterMatches: Sendable {
     private let hasMissingValue = Atomic<Bool>(false)
     private let hasStatement = Atomic<Bool>(false)
     private let hasKind = Atomic<Bool>(false)
+    private let hasThread = Atomic<Bool>(false)
 
     package init() {}
 
@@ -59,6 +60,8 @@ package final class FilterMatches: Sendable {
     func noteStatement() { if !hasStatement.load(ordering: .relaxed) { hasStatement.store(true, ordering: .relaxed) } }
     /// Notes a change of a kind that `--type` names.
     func noteKind() { if !hasKind.load(ordering: .relaxed) { hasKind.store(true, ordering: .relaxed) } }
+    /// Notes a connection that `--thread` names.
+    func noteThread() { if !hasThread.load(ordering: .relaxed) { hasThread.store(true, ordering: .relaxed) } }
 
     var hasHiddenStatement: Bool { seen.withLock { $0.hiddenStatement != nil } }
     func take(hidden statement: String) { seen.withLock { $0.hiddenStatement = statement } }
@@ -166,7 +169,10 @@ package final class FilterMatches: Sendable {
             // If no database matches, no table does.
             let tables = databases.isEmpty ? filter.tables.filter { !seen.fittingTables.contains($0) } : []
             notes += Self.notes(on: tables.map(\.text), of: tableOption, "table", seen.tables)
-            if notes.isEmpty, !filter.changes.isEmpty, !hasKind.load(ordering: .relaxed) {
+            if notes.isEmpty, !filter.threads.isEmpty, !hasThread.load(ordering: .relaxed) {
+                notes.append("--thread \(filter.threads.sorted().map(String.init).joined(separator: ", ")) selects nothing")
+            }
+            if notes.isEmpty, !filter.changes.isEmpty, !filter.conditions.contains(where: \.isChange), !hasKind.load(ordering: .relaxed) {
                 notes.append("--type \(filter.changes.map(\.rawValue).sorted().joined(separator: ",")) selects nothing")
             }
             let (rows, statements) = (seen.excludingRows, seen.excludingStatements)
@@ -181,7 +187,7 @@ package final class FilterMatches: Sendable {
             }
             notes += seen.notes + seen.refusals.map { "--where leaves out a table: \($0)" }
             guard seen.hasComparableTable, !hasMatch.load(ordering: .relaxed) else { return }
-            notes.append("no row matches --where")
+            notes.append("no row matches \(filter.conditionOptions)")
             notes += seen.hints + filter.conditions.flatMap(\.hints)
         }
         for condition in filter.conditions {

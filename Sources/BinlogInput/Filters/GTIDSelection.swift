@@ -8,6 +8,8 @@ package struct GTIDSelection: Hashable, Sendable {
     package let mysql: GTIDSet
     package let mariaDB: MariaDBGTIDSet
 
+    var isEmpty: Bool { mysql.isEmpty && mariaDB.isEmpty }
+
     /// Parses the value of an option: GTIDs of both kinds, separated by commas.
     package init(parsing text: String) throws(CodecError) {
         let parts = text.asTypedGTIDSet.split(separator: ",", omittingEmptySubsequences: false)

@@ -66,14 +66,24 @@ extension RowFilter {
         return isNamed
     }
 
+    /// Whether a statement that is logged as text may change a table that `--database` and `--table` select.
+    private func mayBeChanged(by query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
+        switch ChangedTables(of: query, rewrite) {
+        case .named(let names): names.contains { mayInclude(database: $0.database, table: $0.table) }
+        case .unknown: mayBeNamed(in: query, rewrite)
+        }
+    }
+
+    /// Whether `--table` selects a DDL statement. This is only for showing it: the statement may change other tables, too.
+    package func shows(definition query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
+        guard !tables.isEmpty, conditions.isEmpty, mayBeChanged(by: query, rewrite), wants(.ddl) else { return false }
+        sightings.noteStatement()
+        return true
+    }
+
     /// Notes a statement without row images that is not printed because of `--table`, if it changes a selected table.
     package func takeHidden(_ query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
         guard !tables.isEmpty, !sightings.hasHiddenStatement, changes.isEmpty || changes.contains(.statement) else { return }
-        let isSelected =
-            switch ChangedTables(of: query, rewrite) {
-            case .named(let names): names.contains { mayInclude(database: $0.database, table: $0.table) }
-            case .unknown: mayBeNamed(in: query, rewrite)
-            }
-        if isSelected, exclusion(of: query, rewrite) != .everything { sightings.take(hidden: query.excerpt) }
+        if mayBeChanged(by: query, rewrite), exclusion(of: query, rewrite) != .everything { sightings.take(hidden: query.excerpt) }
     }
 }

@@ -1,7 +1,7 @@
 import Common
 
 /// The row changes and statements that are selected in the selected transactions: `--database`, `--table`, `--type`, `--where`,
-/// `--exclude-database` and `--exclude-table`.
+/// `--changed`, `--thread`, `--exclude-database` and `--exclude-table`.
 package struct RowFilter: Sendable {
     package var databases: [Glob] = []
     /// Compared with `table`, or with `database.table` if the pattern has a dot.
@@ -13,6 +13,8 @@ package struct RowFilter: Sendable {
     package var changes: Set<ChangeKind> = []
     /// All of them must match one of a row's images.
     package var conditions: [RowCondition] = []
+    /// The connections whose changes are selected; empty for all.
+    package var threads: Set<UInt64> = []
     /// Shared by all copies of the filter.
     package let sightings = FilterMatches()
 
@@ -28,7 +30,25 @@ package struct RowFilter: Sendable {
     /// Whether everything is selected.
     package var isEmpty: Bool {
         databases.isEmpty && tables.isEmpty && excludedDatabases.isEmpty && excludedTables.isEmpty && changes.isEmpty
-            && conditions.isEmpty
+            && conditions.isEmpty && threads.isEmpty
+    }
+
+    /// The options that gave the ``conditions``, for messages.
+    package var conditionOptions: String {
+        conditions.allSatisfy { !$0.isChange } ? "--where" : conditions.allSatisfy(\.isChange) ? "--changed" : "--where with --changed"
+    }
+
+    /// Why `--thread` cannot be decided for rows.
+    package static let unknownThread =
+        "the binlog does not name the thread of these rows, which --thread needs (MariaDB does since 11.5); select them with --gtid, "
+        + "--since or --changed instead"
+
+    /// Whether the changes of a connection are selected.
+    package func wants(thread: UInt64) -> Bool {
+        guard !threads.isEmpty else { return true }
+        guard threads.contains(thread) else { return false }
+        sightings.noteThread()
+        return true
     }
 
     package func wants(database: String, table: String) -> Bool {

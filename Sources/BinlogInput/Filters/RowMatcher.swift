@@ -8,6 +8,10 @@ package struct RowMatcher: ~Copyable {
 
     /// Whether the conditions match one of the row's images. A column that is missing in the after image of an update has its old value.
     package mutating func matches(_ rows: borrowing RowReader, _ condition: TableCondition) -> Bool {
+        if !condition.changed.isEmpty {
+            for column in condition.changed where !rows.changes(column: column.index) { return false }
+            if condition.expression == nil { condition.sightings.noteMatch() }
+        }
         guard let expression = condition.expression else { return true }
         let after: Truth = rows.event.hasAfter ? truth(of: expression, rows, isAfter: true) : .no
         let before: Truth = after != .yes && rows.event.hasBefore ? truth(of: expression, rows, isAfter: false) : .no
@@ -46,6 +50,16 @@ package struct RowMatcher: ~Copyable {
 }
 
 extension RowReader {
+    /// Whether the row is updated, and a column gets another value. If only the after image has the column, it counts as changed.
+    package func changes(column: Int) -> Bool {
+        guard event.hasBefore, let place = afterPlace(of: column) else { return false }
+        let value = after(place)
+        // The bytes of a partial JSON value are a list of changes.
+        if value.isPartial { return !value.bytes.isEmpty }
+        guard let old = beforePlace(of: column) else { return true }
+        return !value.isSame(as: before(old))
+    }
+
     /// The index of a column's value in the before image; nil if the image does not have it. Most images hold all columns, so the column's
     /// own index is tried first.
     fileprivate func beforePlace(of column: Int) -> Int? {

@@ -6,12 +6,27 @@ package final class TableCondition: Sendable {
     let expression: LogicalExpression<ColumnTest>?
     /// The columns that are compared, and their names in the conditions.
     package let columns: [(index: Int, name: String)]
+    /// The columns of `--changed`, and their names there.
+    let changed: [(index: Int, name: String)]
     let sightings: FilterMatches
 
-    init(_ expressions: [LogicalExpression<ColumnTest>], columns: [(index: Int, name: String)], _ sightings: FilterMatches) {
+    init(
+        _ expressions: [LogicalExpression<ColumnTest>], columns: [(index: Int, name: String)], changed: [(index: Int, name: String)] = [],
+        _ sightings: FilterMatches
+    ) {
+        self.changed = changed
         expression = expressions.count > 1 ? .all(expressions) : expressions.first
         self.columns = columns
         self.sightings = sightings
+    }
+
+    /// Why it is not known whether the rows of an event have changed a column of `--changed`; nil if that is known.
+    package func obstacleToChanges(in event: RowsEvent) -> String? {
+        guard event.hasBefore, event.hasAfter else { return nil }
+        let unknown = changed.first {
+            $0.index < event.columnCount && event.afterColumns[bit: $0.index] && !event.beforeColumns[bit: $0.index]
+        }
+        return unknown.map { "does not hold the old value of `\($0.name)`, which --changed needs: binlog_row_image was not FULL" }
     }
 }
 
@@ -37,13 +52,18 @@ extension RowFilter {
         }
         var expressions: [LogicalExpression<ColumnTest>] = []
         var columns: [(index: Int, name: String)] = []
+        var changed: [(index: Int, name: String)] = []
         for (condition, indices) in zip(conditions, indices) {
+            if condition.isChange {
+                changed += indices.map { ($0, condition.text) }
+                continue
+            }
             var compiler = ConditionCompiler(condition, map, indices: indices)
             expressions.append(try compiler.compile())
             sightings.take(notes: compiler.notes, hints: compiler.hints)
             columns += zip(indices, condition.columns).map { ($0, $1.name) }
         }
-        return .matching(TableCondition(expressions, columns: columns, sightings))
+        return .matching(TableCondition(expressions, columns: columns, changed: changed, sightings))
     }
 
     /// The columns of each condition; nil if the table does not have all of them.

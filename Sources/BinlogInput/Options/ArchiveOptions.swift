@@ -23,6 +23,12 @@ package struct ArchiveOptions: ParsableArguments, Sendable {
     /// Whether one of the options is given.
     package var isGiven: Bool { credentialsFile != nil || keyFile != nil || insecure }
 
+    /// The options that are given, as words of a command line.
+    package var arguments: [String] {
+        let files = [credentialsFile.map { ["--credentials-file", $0] }, keyFile.map { ["--key-file", $0] }]
+        return files.flatMap { $0 ?? [] } + (insecure ? ["--insecure"] : [])
+    }
+
     /// - Throws: `ValidationError` if the URL of an archive among the inputs is wrong.
     package func check(_ inputs: [String]) throws(ValidationError) {
         for input in inputs where StoreURL.isURL(input) { _ = try url(input) }

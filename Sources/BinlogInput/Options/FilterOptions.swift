@@ -8,18 +8,22 @@ package struct FilterOptions: ParsableArguments {
     @Option(
         name: [.long, .customLong("include-gtids")],
         help: ArgumentHelp(
-            "Only transactions in this GTID set; for MariaDB: 0-1-42, or 0-1-10:20. May be repeated.", valueName: "set"))
+            "Only transactions in this GTID set; for MariaDB: 0-1-42, or 0-1-10:20. @FILE reads it from a file. May be repeated.",
+            valueName: "set"))
     package var gtid: [String] = []
 
     @Option(
         name: [.long, .customLong("exclude-gtids")],
-        help: ArgumentHelp("Leave out transactions in this GTID set. May be repeated.", valueName: "set"))
+        help: ArgumentHelp("Leave out transactions in this GTID set, or in @FILE. May be repeated.", valueName: "set"))
     package var excludeGtid: [String] = []
 
     @Option(
         name: .customLong("server-id"),
         help: ArgumentHelp("Only transactions that were first written by the server with this server_id.", valueName: "n"))
     package var serverID: UInt32?
+
+    @Option(help: ArgumentHelp("Only changes by the connection with this thread id. May be repeated.", valueName: "id"))
+    package var thread: [UInt32] = []
 
     // Unconditional: -15m is a time, and not an option.
     @Option(
@@ -96,6 +100,10 @@ package struct FilterOptions: ParsableArguments {
     package var conditions: [String] = []
 
     @Option(
+        help: ArgumentHelp("Only rows in which an UPDATE changed this column. If repeated, all must have changed.", valueName: "column"))
+    package var changed: [String] = []
+
+    @Option(
         name: .customLong("rewrite-db"),
         help: ArgumentHelp(
             "Rename a database in row changes, and as the default database of statements. May be repeated. All other options, and "
@@ -157,6 +165,11 @@ package struct FilterOptions: ParsableArguments {
         }
     }
 
+    /// - Throws: `ValidationError` if `--gtid` names no transaction, as with an empty variable in a script.
+    package func checkThatGTIDsAreNamed() throws {
+        guard try Self.selection(gtid)?.isEmpty != true else { throw ValidationError("--gtid is empty; name the transactions to undo") }
+    }
+
     /// The new names of databases.
     package func rewrite() throws -> DatabaseRewrite {
         do { return try DatabaseRewrite(parsing: rewriteDatabase) } catch { throw ValidationError("--rewrite-db: \(error)") }
@@ -190,6 +203,16 @@ package struct FilterOptions: ParsableArguments {
         filter.conditions = try conditions.map { text in
             do { return try RowCondition(parsing: text) } catch { throw ValidationError("--where \(error)") }
         }
+        filter.threads = Set(thread.map { UInt64($0) })
+        guard !changed.isEmpty else { return filter }
+        guard type.isEmpty || filter.changes == [.update] else { throw ValidationError("--changed selects only updates; leave out --type") }
+        filter.changes = [.update]
+        filter.conditions += try changed.map { name in
+            guard let condition = RowCondition(changed: name) else {
+                throw ValidationError("--changed '\(name)' is not the name of one column; repeat the option for several")
+            }
+            return condition
+        }
         return filter
     }
 
@@ -204,7 +227,7 @@ package struct FilterOptions: ParsableArguments {
     /// Nil if there is none.
     private static func selection(_ texts: [String]) throws -> GTIDSelection? {
         guard !texts.isEmpty else { return nil }
-        let text = texts.joined(separator: ",")
+        let text = try texts.map { $0.hasPrefix("@") ? try GTIDFile.text(at: String($0.dropFirst())) : $0 }.joined(separator: ",")
         do { return try GTIDSelection(parsing: text) } catch {
             // A set can have a hundred thousand characters.
             let shown = text.count > maxShownCharacters ? text.prefix(maxShownCharacters) + "…" : text

@@ -3,7 +3,7 @@ import Common
 
 /// What is printed of the selected transactions, and how.
 struct PrintOptions: Sendable {
-    enum Format: CaseIterable, Sendable { case text, json, sql, summary, history }
+    enum Format: CaseIterable, Sendable { case text, json, sql, summary, history, transactions }
 
     var format = Format.text
     var rows = RowFilter()
@@ -16,8 +16,8 @@ struct PrintOptions: Sendable {
     var interval: UInt64?
     /// The value of `--schema`.
     var schema: SchemaStore?
-    /// The name of the schema on the command line, without a password.
-    var schemaName: String?
+    /// The options that another command needs to read the inputs, word by word.
+    var inputArguments: [String] = []
     /// The character set of statements if the binlog does not name it.
     var statementCharset = Charset.unknown
     /// The value of `--writer-time-zone`.

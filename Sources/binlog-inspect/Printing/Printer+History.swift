@@ -5,7 +5,7 @@ import Common
 extension Printer {
     private static let indent: StaticString = "    "
     private static let labelWidth = 20
-    private static let maxQueryBytes = 400
+    static let maxQueryBytes = 400
 
     /// Prints each change of the selected rows of an event: the time, the client, the columns, and how to undo it.
     mutating func printHistory(_ rows: inout RowReader, _ table: TablePrinting, _ header: EventHeader, _ place: Place) throws(CodecError) {
@@ -87,7 +87,8 @@ extension Printer {
             endLine()
             return sink.append(UInt8(ascii: "\n"))
         }
-        scratch.append("flashback")
+        // The binlog does not show which server is the primary now.
+        scratch.append("flashback --repair mysql://USER@PRIMARY")
         if !transaction.gtid.isEmpty {
             scratch.append(" --gtid ")
             scratch.append(contentsOf: transaction.gtid)
@@ -95,9 +96,11 @@ extension Printer {
             scratch.append(text: " --start-position \(offset) --stop-position \(offset + 1)")
         }
         scratch.append(text: " --table " + Self.shellQuoted(String(decoding: table.textName, as: UTF8.self)))
-        for condition in options.rows.conditions { scratch.append(text: " --where " + Self.shellQuoted(condition.text)) }
+        for condition in options.rows.conditions {
+            scratch.append(text: (condition.isChange ? " --changed " : " --where ") + Self.shellQuoted(condition.text))
+        }
         for rule in options.rewrite.rules { scratch.append(text: " --rewrite-db " + Self.shellQuoted(rule)) }
-        if let schema = options.schemaName { scratch.append(text: " --schema " + Self.shellQuoted(schema)) }
+        for argument in options.inputArguments { scratch.append(text: " " + Self.shellQuoted(argument)) }
         scratch.append(text: " " + Self.shellQuoted(input))
         endLine()
         sink.append(UInt8(ascii: "\n"))

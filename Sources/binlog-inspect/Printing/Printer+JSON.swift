@@ -139,6 +139,7 @@ extension Printer {
 
     /// Prints the end of a transaction that has its own event.
     mutating func printCommit(_ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm) throws(CodecError) {
+        if options.format == .transactions { return try endTransaction(header, event, place, checksum) }
         guard options.format == .json else { return }
         guard header.type == .xaPrepare else { return printCommit(header, place) }
         let prepare = try XAPrepareEvent(decoding: event, checksum: checksum)

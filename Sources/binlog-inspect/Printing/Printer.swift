@@ -27,6 +27,8 @@ struct Printer: ~Copyable {
     /// Whether text has a line for every event.
     let showsEveryEvent: Bool
     private let selectsKinds: Bool
+    private let selectsThreads: Bool
+    private let selectsChanges: Bool
     private let hasConditions: Bool
     private let renames: Bool
     /// The details of an event's line, if they were written when the event was read; else empty.
@@ -64,6 +66,8 @@ struct Printer: ~Copyable {
         selectsAll = options.rows.isEmpty
         showsEveryEvent = options.format == .text && options.rows.isEmpty
         selectsKinds = !options.rows.changes.isEmpty
+        selectsThreads = !options.rows.threads.isEmpty
+        selectsChanges = options.rows.conditions.contains(where: \.isChange)
         hasConditions = !options.rows.conditions.isEmpty
         renames = !options.rewrite.isEmpty
         zone = SessionZone(writers: options.writerZone ?? .serverDefault)
@@ -124,19 +128,19 @@ struct Printer: ~Copyable {
 
     /// Whether the output for a transaction depends on the output in the work unit before.
     private var dependsOnCounts: Bool {
-        options.format == .json || !selectsAll && (options.format == .text || options.format == .sql)
+        options.format == .json || options.format == .transactions || !selectsAll && (options.format == .text || options.format == .sql)
     }
 
     private mutating func printComment(_ text: String) {
         switch options.format {
-        case .text, .sql: printLine(String(text.dropLast()))
+        case .text, .sql, .transactions: printLine(String(text.dropLast()))
         case .json, .summary, .history: break
         }
     }
 
     private mutating func printNote(_ note: Note) {
         switch options.format {
-        case .text, .sql, .history: printLine(note.line)
+        case .text, .sql, .history, .transactions: printLine(note.line)
         case .json: printJSON(note)
         case .summary: summary.add(note)
         }
@@ -188,6 +192,9 @@ struct Printer: ~Copyable {
         }
     }
 
+    /// Whether the output has the GTID and the statement of rows.
+    private var namesTransactions: Bool { options.format == .json || options.format == .history || options.format == .transactions }
+
     /// Whether the limit of lines is reached.
     var isEnough: Bool { options.limit.map { lines >= $0 } ?? false }
 
@@ -224,6 +231,8 @@ struct Printer: ~Copyable {
         case .query: try takeQuery(event, header, place, checksum, hasLine: place != nil)
         case .rowsQuery, .annotateRows: try takeRowsQuery(header, event, checksum)
         case .tableMap: try takeTableMap(event, at: place?.offset ?? contextOffset, checksum)
+        case .executeLoadQuery where options.format == .transactions:
+            if let place { add(statement: try ExecuteLoadQueryEvent(decoding: event, checksum: checksum).statement, header, place) }
         case .executeLoadQuery where options.format == .json:
             let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
             transaction.charset = load.statement.clientCharset
@@ -249,7 +258,7 @@ struct Printer: ~Copyable {
         let group = try GTIDEvent(decoding: event, checksum: checksum)
         transaction.begin()
         transaction.isAnnounced = true
-        if options.format == .json || options.format == .history { group.gtid?.appendText(to: &transaction.gtid) }
+        if namesTransactions { group.gtid?.appendText(to: &transaction.gtid) }
         transaction.commitTime = group.commitTime
         if options.format == .text || options.format == .sql { EventText.appendTransaction(group, with: &times, to: &transaction.heading) }
         if showsEveryEvent, place != nil { EventText.appendDetails(group, to: &details) }
@@ -260,8 +269,9 @@ struct Printer: ~Copyable {
         transaction.begin()
         // The event stands for BEGIN, or there is no BEGIN. So the next QUERY event does not begin another transaction.
         transaction.isAnnounced = true
-        if options.format == .json || options.format == .history { group.gtid.appendText(to: &transaction.gtid) }
+        if namesTransactions { group.gtid.appendText(to: &transaction.gtid) }
         transaction.threadID = group.threadID
+        if options.format == .transactions { transaction.isInside = !group.flags.contains(.standalone) }
         if options.format == .text || options.format == .sql { EventText.appendTransaction(group.gtid, to: &transaction.heading) }
         guard options.format == .sql, !group.flags.contains(.standalone) else { return }
         if group.flags.contains(.preparedXA) { group.appendXID(to: &transaction.xid) }
@@ -274,7 +284,7 @@ struct Printer: ~Copyable {
         _ header: EventHeader, _ event: RawSpan, _ checksum: ChecksumAlgorithm
     ) throws(CodecError) {
         transaction.forgetStatement()
-        guard options.format == .json || options.format == .history, event.byteCount <= TransactionContext.maxStatementBytes else { return }
+        guard namesTransactions, event.byteCount <= TransactionContext.maxStatementBytes else { return }
         if header.type == .rowsQuery {
             keep(query: try RowsQueryEvent(decoding: event, checksum: checksum).text)
         } else {
@@ -316,6 +326,9 @@ struct Printer: ~Copyable {
         transaction.threadID = UInt64(query.threadID)
         if options.format != .sql, options.format != .summary { transaction.charset = clientText.charset(of: query) }
         if options.format == .sql { return try printSQLStatement(query, header, place) }
+        if options.format == .transactions {
+            if Self.isBegin(query.query) { transaction.isInside = true } else if let place { add(statement: query, header, place) }
+        }
         guard let place, options.format == .json || options.format == .text else { return }
         if let thread, query.query.spells("BEGIN") {
             lastBegin.take(event, query, checksum, details: details, thread: thread, transaction.charset)
@@ -337,7 +350,9 @@ struct Printer: ~Copyable {
         case .xid: if place != nil { endSQL(RedoScript.commit) }
         case .xaPrepare: if place != nil { try endXA(event, checksum) }
         case .executeLoadQuery:
-            try refuseLoad(database: ExecuteLoadQueryEvent(decoding: event, checksum: checksum).statement.database, "\(header.type)")
+            let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
+            guard options.rows.wants(thread: UInt64(load.statement.threadID)) else { return }
+            try refuseLoad(database: load.statement.database, "\(header.type)")
         case .load, .newLoad, .createFile:
             try refuseLoad(database: LoadEvent(decoding: event, checksum: checksum).database, "\(header.type)")
         case .incident: throw CodecError(.unsupported, at: 0, "an incident: the server lost events here, and SQL cannot replace them")
@@ -357,7 +372,7 @@ struct Printer: ~Copyable {
         case .text, .sql: break
         case .json: try printLossInJSON(header, event, place, checksum)
         case .summary: summary.add(lossOf: header.type)
-        case .history:
+        case .history, .transactions:
             sink.append("# note: ")
             sink.append(text: "\(header.type) at \(place.offset):")
             try EventText.appendDetails(header, head: event, checksum: checksum, with: &clientText, to: &sink)
@@ -368,15 +383,18 @@ struct Printer: ~Copyable {
     private mutating func takeTableMap(_ event: RawSpan, at offset: UInt64, _ checksum: ChecksumAlgorithm) throws(CodecError) {
         if let known = try decoder?.knownTable(event, checksum: checksum), tables.find(known) != nil { return }
         let table = try decoder?.addTable(event, checksum: checksum) { map in
-            guard options.schema != nil || options.writerZone != nil, options.rows.wants(database: map.database, table: map.table) else {
+            guard options.schema != nil || file.created != nil || options.writerZone != nil,
+                options.rows.wants(database: map.database, table: map.table)
+            else {
                 return
             }
+            file.created?.complete(&map, at: file.place.order(at: offset))
             options.schema?.complete(&map, at: file.place.order(at: offset))
             if options.format == .sql, options.schema?.markUses(in: &map) != true, options.writerZone != nil { map.markAllTimestamps() }
         }
         guard let table else { return }
         let rows = options.rows.take(table)
-        if case .untold = rows { reportNameless(table) }
+        if case .untold = rows, !selectsChanges { reportNameless(table) }
         let counts = options.format == .summary ? summary.counts(of: table) : nil
         let printing = TablePrinting(table, rows, counts: counts, isForSQL: options.format == .sql)
         tables.insert(printing, for: table.tableID, weight: table.columns.count)
@@ -424,7 +442,14 @@ struct Printer: ~Copyable {
         let id = head.event.tableID
         guard let table = tables.find(id) else { throw CodecError(.invalid, at: 0, "rows of table id \(id), whose TABLE_MAP is missing") }
         let action = head.event.action
-        let isWanted = table.isWanted && (!selectsKinds || options.rows.wants(action.kind))
+        var isWanted = table.isWanted && (!selectsKinds || options.rows.wants(action.kind))
+        if selectsThreads, isWanted || table.lacksNames {
+            guard let thread = transaction.threadID else { throw CodecError(.unsupported, at: 0, RowFilter.unknownThread) }
+            isWanted = options.rows.wants(thread: thread) && isWanted
+        }
+        if selectsChanges, action.kind == .update, transaction.threadID.map(options.rows.wants(thread:)) != false {
+            try checkChanges(head.decoded(event, checksum: checksum), table)
+        }
         if options.format == .summary, !hasConditions, head.hasOneRow(event, checksum: checksum) {
             if isWanted { count(1, action, table, byteCount: event.byteCount) }
         } else {
@@ -434,6 +459,7 @@ struct Printer: ~Copyable {
             case .json: try printJSON(&rows, table, header, place, isWanted: isWanted)
             case .sql: if isWanted { try printSQL(&rows, table) }
             case .summary: if isWanted { count(try matchCount(&rows, table), action, table, byteCount: event.byteCount) }
+            case .transactions: if isWanted { try add(&rows, table) }
             case .history: if isWanted { try printHistory(&rows, table, header, place) }
             }
         }
@@ -441,10 +467,20 @@ struct Printer: ~Copyable {
         transaction.forgetStatement()
     }
 
+    /// - Throws: `unsupported` if it is not known which rows of an update `--changed` selects.
+    private func checkChanges(_ event: RowsEvent, _ table: TablePrinting) throws(CodecError) {
+        let nameless = "does not name its columns, which --changed needs; add --schema, write a number such as @1, or use --table"
+        guard let reason = table.lacksNames ? nameless : table.condition?.obstacleToChanges(in: event) else { return }
+        throw CodecError(.unsupported, at: 0, "a change of \(String(decoding: table.textName, as: UTF8.self)) \(reason)")
+    }
+
     /// Whether a statement that is logged as text is selected.
     func isWanted(_ query: borrowing QueryEvent, _ kind: ChangeKind) -> Bool {
+        if selectsThreads, !options.rows.wants(thread: UInt64(query.threadID)) { return false }
         if kind == .statement { options.rows.takeHidden(query, options.rewrite) }
-        return options.rows.wants(statement: kind, database: query.database)
+        // A script for the rows of a table must not drop or alter tables.
+        let isShown = kind == .ddl && options.format != .sql && options.rows.shows(definition: query, options.rewrite)
+        return (isShown || options.rows.wants(statement: kind, database: query.database))
             && options.rows.exclusion(of: query, options.rewrite) != .everything
     }
 

@@ -4,6 +4,8 @@ import Common
 /// Text about a table that is printed often, and whether the table is selected: made once for a TABLE_MAP.
 final class TablePrinting {
     let isWanted: Bool
+    /// Whether a condition names a column, but the names of the columns are not known.
+    let lacksNames: Bool
     /// Counts the rows; nil if they are not counted.
     let counts: TableCounts?
     /// The names of the columns, for a line of text; `@1` if a name is not known.
@@ -47,6 +49,7 @@ final class TablePrinting {
         jsonName = sink.bytes.array
         if case .matching(let found) = rows { condition = found } else { condition = nil }
         isWanted = condition != nil
+        lacksNames = if case .untold = rows { true } else { false }
         hasJSON = map.columns.contains { $0.type == .json }
         sql = isForSQL && isWanted ? RedoTable(map) : nil
     }

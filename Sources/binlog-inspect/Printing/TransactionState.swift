@@ -14,6 +14,8 @@ struct TransactionState: ~Copyable {
     var time: UInt64?
     /// Whether it began with a GTID event, and its BEGIN was not read yet.
     var isAnnounced = false
+    /// Whether it has had its BEGIN or XA START, so that a statement does not end it. Only `--format transactions` sets this.
+    var isInside = false
     /// The connection that wrote it, if it is known.
     var threadID: UInt64?
     /// The client's character set, from the last QUERY event of the transaction.
@@ -39,6 +41,7 @@ struct TransactionState: ~Copyable {
         commitTime = nil
         time = nil
         isAnnounced = false
+        isInside = false
         threadID = nil
         charset = .unknown
         forgetStatement()
@@ -70,5 +73,7 @@ extension TransactionState {
         var isIntroduced = false
         /// Whether the SQL statement that begins it was printed, and none that ends it.
         var isOpen = false
+        /// For `--format transactions`: the selected changes up to now; nil if there are none.
+        var changes: TransactionChanges?
     }
 }

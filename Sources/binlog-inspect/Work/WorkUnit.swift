@@ -125,18 +125,22 @@ final class InspectedFile: Sendable {
     let input: String
     /// The place of the file in the log.
     let place: FilePlace
+    /// The tables that the log has created; nil with a schema.
+    let created: CreatedTables?
     /// The content of the last FORMAT_DESCRIPTION; nil before the first.
     let description: FormatDescriptionEvent?
     let checksum: ChecksumAlgorithm
 
     init(
-        path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, description: FormatDescriptionEvent? = nil,
+        path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, created: CreatedTables? = nil,
+        description: FormatDescriptionEvent? = nil,
         checksum: ChecksumAlgorithm = .none
     ) {
         self.path = path
         self.name = name ?? String(path.split(separator: "/").last ?? "-")
         self.input = input ?? path
         self.place = place
+        self.created = created
         self.description = description
         self.checksum = checksum
     }

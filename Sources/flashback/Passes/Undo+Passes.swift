@@ -136,7 +136,7 @@ extension Undo {
                 "'\(pattern)' does not leave out `\(change.database)`.`\(change.table)`, because letter case and spaces matter",
                 hint: "write the name as it is shown here to keep the changes of this table, or remove the pattern to undo them")
         }
-        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
+        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
         for (name, similar) in rewrite.unmet {
             guard let similar else { continue }
             throw ToolError(

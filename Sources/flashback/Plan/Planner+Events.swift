@@ -47,6 +47,7 @@ extension Planner {
         while let header = try cursor.next() {
             guard !transaction.isKept || !undone.isEmpty else { return }
             largest = max(largest, Int(header.eventLength))
+            if selectsThreads { try takeThread(header, cursor.event, checksum) }
             guard header.type == .tableMap || header.type == .xid || header.rowsType != nil else { continue }
             let endsStatement = header.endsStatement(cursor.event, layout, checksum)
             try check(header, cursor.event, at: start + UInt64(cursor.start), layout, checksum, endsStatement: endsStatement, input)
@@ -87,6 +88,7 @@ extension Planner {
             let plain = try EventHeader(decoding: expander.event)
             return try check(plain, expander.event, at: offset, layout, .none, endsStatement: endsStatement, input)
         }
+        if selectsThreads { try takeThread(header, head, checksum) }
         if renames, header.type == .tableMap || header.type == .query,
             let renamed = try options.rewrite.renamed(head, checksum: checksum, tableIDByteCount: layout.tableIDByteCount(.tableMap))
         {

@@ -68,6 +68,7 @@ extension Planner {
         guard isSelected, let action = RowsEvent.action(of: type) else {
             return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
         }
+        if selectsThreads { checkThread(at: offset, input) }
         undo(action, table, at: input.place.order(at: offset))
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }
@@ -208,18 +209,20 @@ extension Planner {
     private func obstacleToConditions(_ event: RowsEvent, _ table: MappedTable) -> Obstacle? {
         guard case .matching(let condition) = table.rows else {
             if let schema, case .unknown(let gap) = table.match {
-                let reason = "the schema \(schema.source) does not show which columns \(table.name) had then, which --where needs: \(gap)"
+                let reason =
+                    "the schema \(schema.source) does not show which columns \(table.name) had then, which \(options.rows.conditionOptions) needs: \(gap)"
                 return Obstacle(reason: reason, needsSchema: true)
             }
             return Obstacle(
-                reason: "the binlog does not name the columns of \(table.name), which --where needs (binlog_row_metadata was not FULL): "
-                    + "name them with --schema, or by their numbers, as @1",
+                reason: "the binlog does not name the columns of \(table.name), which \(options.rows.conditionOptions) needs "
+                    + "(binlog_row_metadata was not FULL): name them with --schema, or by their numbers, as @1",
                 needsSchema: true)
         }
         if isMariaDB, !options.rows.conditions.isEmpty, !table.isDescribed, let obstacle = Obstacle.unknownLength(table.map) {
             return obstacle
         }
         if event.columnCount != table.map.columns.count { return RowSafety.obstacle(event, table.map).map { Obstacle(reason: $0) } }
+        if let reason = condition.obstacleToChanges(in: event) { return Obstacle(reason: "a change of \(table.name) \(reason)") }
         let isUnknown = condition.columns.first { column, _ in
             !(event.hasBefore && event.beforeColumns[bit: column] || event.hasAfter && event.afterColumns[bit: column])
         }

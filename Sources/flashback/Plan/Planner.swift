@@ -38,6 +38,8 @@ struct Planner: ~Copyable {
     var schema: SchemaStore? { options.schema }
     /// Whether databases get new names.
     let renames: Bool
+    /// Whether there is a `--thread`.
+    let selectsThreads: Bool
     /// Whether the output names columns.
     var needsNames: Bool { options.output == .sql }
 
@@ -45,6 +47,7 @@ struct Planner: ~Copyable {
     init(_ options: Undo, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         renames = !options.rewrite.isEmpty
+        selectsThreads = !options.rows.threads.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
         hasAllDefinitions = options.schema != nil
         list = WorkUnitList(blockBytes: options.blockBytes, hand: hand)

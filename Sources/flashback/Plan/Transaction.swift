@@ -14,6 +14,8 @@ struct Transaction {
     var keptBy: String?
     var begin: UInt64 = 0
     var hasRows = false
+    /// Whether `--thread` was applied to it.
+    var hasThread = false
     /// The XID of an XA transaction that is not judged yet, and how it ends as far as it was read; nil for others.
     var xa: (xid: [UInt8], end: XATransaction.End)?
     /// Whether it is an XA transaction that is judged because its end is known.

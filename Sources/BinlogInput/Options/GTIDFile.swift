@@ -1,0 +1,38 @@
+import ArgumentParser
+import Common
+import Synchronization
+
+/// The file of `--gtid @FILE`: GTIDs or sets of them, on lines of their own or separated by commas.
+enum GTIDFile {
+    private static let maxBytes = 16 << 20
+    /// The options are evaluated several times, but a pipe can be read only once.
+    private static let texts = Mutex<[String: String]>([:])
+
+    /// The GTIDs of a file, separated by commas.
+    ///
+    /// - Throws: `ValidationError` if the file cannot be read, has no GTID, or has a line that is not a GTID set.
+    static func text(at path: String) throws -> String {
+        if let known = texts.withLock({ $0[path] }) { return known }
+        let bytes: [UInt8]
+        do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch { throw ValidationError("@\(path): \(error.reason)") }
+        guard bytes.count <= maxBytes else { throw ValidationError("@\(path) is larger than \(maxBytes >> 20) MiB; write ranges: 1-500") }
+        let lines = String(decoding: SavedText.utf8(bytes), as: UTF8.self).split(
+            omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        var sets: [String] = []
+        for (index, line) in lines.enumerated() {
+            // jq and spreadsheets write quotes, and some spreadsheets separate values with semicolons or tabs.
+            let content = String(line.prefix { $0 != "#" }).asTypedGTIDSet.filter { $0 != "\"" && $0 != "'" && $0 != "\u{1a}" }
+            let set = content.split { $0 == "," || $0 == ";" || $0 == "\t" }.joined(separator: ",")
+            if set.asTyped.isEmpty { continue }
+            guard (try? GTIDSelection(parsing: set))?.isEmpty == false else {
+                throw ValidationError("line \(index + 1) of @\(path) is not a GTID set: '\(line.prefix(100))'; begin other lines with #")
+            }
+            sets.append(set)
+        }
+        // A command that has failed leaves an empty file.
+        guard !sets.isEmpty else { throw ValidationError("@\(path) has no GTID") }
+        let text = sets.joined(separator: ",")
+        texts.withLock { $0[path] = text }
+        return text
+    }
+}
