@@ -14,6 +14,7 @@ extension Flashback {
         guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
         guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
         try filter.checkPositions(in: inputs.isEmpty ? [target.repairURL ?? ""] : inputs)
+        try filter.checkThatGTIDsAreNamed()
         try archive.check(inputs)
         if target.url != nil {
             guard !check, outputFile == nil, output == .sql, schema == nil else {
