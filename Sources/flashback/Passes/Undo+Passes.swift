@@ -15,6 +15,8 @@ extension Undo {
         for warning in warnings { preflight.planner.verdict.warn(warning) }
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
+        // The user is asked only once for the password of the server that is both input and target.
+        if inputs == [server?.name] { inputOptions.credentials = server?.credentials }
         inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.
@@ -136,7 +138,7 @@ extension Undo {
                 "'\(pattern)' does not leave out `\(change.database)`.`\(change.table)`, because letter case and spaces matter",
                 hint: "write the name as it is shown here to keep the changes of this table, or remove the pattern to undo them")
         }
-        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
+        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
         for (name, similar) in rewrite.unmet {
             guard let similar else { continue }
             throw ToolError(
