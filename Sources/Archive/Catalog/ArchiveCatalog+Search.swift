@@ -25,12 +25,27 @@ extension ArchiveCatalog {
 
     private func lastSegment(whereStart isEarlyEnough: (LogState) -> Bool, passingUnreadable: Bool) throws(ArchiveError) -> ArchivedSegment?
     {
-        let (passed, failed) = try bisect { name throws(ArchiveError) in
-            do throws(ArchiveError) { return isEarlyEnough(try archive.trailer(of: name).contents.end) } catch {
+        var catalog = self
+        let (passed, failed, page) = try bisect { name throws(ArchiveError) in
+            do throws(ArchiveError) {
+                let opened = try archive.openFile(name)
+                let passes = isEarlyEnough(opened.trailer.contents.end)
+                // Only the nearest one on each side of the place is kept.
+                catalog.searched.files = catalog.searched.files.filter { ($0.key.firstIndex > name.firstIndex) == passes }
+                catalog.searched.files[name] = opened
+                return passes
+            } catch {
                 guard error.isDamage else { throw error }
                 return passingUnreadable
             }
         }
+        catalog.searched.names = page
+        return try catalog.lastSegment(whereStart: isEarlyEnough, between: passed, and: failed)
+    }
+
+    private func lastSegment(
+        whereStart isEarlyEnough: (LogState) -> Bool, between passed: SegmentName?, and failed: SegmentName?
+    ) throws(ArchiveError) -> ArchivedSegment? {
         do throws(ArchiveError) {
             // The last steps follow the chain, because a name alone may be of another history.
             guard var current = if let passed { try segment(beginningWith: passed.firstIndex) } else { try firstSegment() },
@@ -115,7 +130,7 @@ extension ArchiveCatalog {
     /// Finds the last name that passes a test and the first one that fails it. The range of indexes is halved until its names fit into a page.
     private func bisect(
         _ passes: (SegmentName) throws(ArchiveError) -> Bool
-    ) throws(ArchiveError) -> (passed: SegmentName?, failed: SegmentName?) {
+    ) throws(ArchiveError) -> (passed: SegmentName?, failed: SegmentName?, page: [SegmentName]) {
         var (passed, failed): (SegmentName?, SegmentName?) = (nil, nil)
         var (low, high) = (indexes.lowerBound, indexes.upperBound)
         var page = try list(limit: Self.bisectedNames).map(\.name)
@@ -132,6 +147,6 @@ extension ArchiveCatalog {
             }
         }
         let position = try page.firstPosition { name throws(ArchiveError) in try !passes(name) }
-        return (position > 0 ? page[position - 1] : passed, position < page.count ? page[position] : failed)
+        return (position > 0 ? page[position - 1] : passed, position < page.count ? page[position] : failed, page)
     }
 }

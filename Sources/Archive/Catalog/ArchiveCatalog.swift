@@ -24,6 +24,8 @@ package struct ArchiveCatalog: Sendable {
     let isRecorded: Bool
     /// The state that the first segment after the recorded ones begins with, if the caller has it. It decides between two last segments.
     package var following: LogState?
+    /// Empty, except in the copy with which one search takes its last steps.
+    var searched = SearchedSegments()
 
     /// Everything that the store has of a timeline and its ancestors.
     package init(_ archive: ArchiveStore, timeline: Timeline) {
@@ -111,14 +113,16 @@ package struct ArchiveCatalog: Sendable {
     package func segment(after end: LogState) throws(ArchiveError) -> ArchivedSegment? {
         let index = end.index + 1
         guard index < indexes.upperBound else { return nil }
-        let later = try list(index ..< .max, limit: 1).map(\.name)
+        var later = searched.names.filter { $0.firstIndex == index }
+        if later.isEmpty { later = try list(index ..< .max, limit: 1).map(\.name) }
         if later.isEmpty, indexes.upperBound == .max, index >= timeline.firstIndex { return nil }
         guard let segment = try choose(from: later.filter { $0.firstIndex == index }, after: end) else { throw missing(index) }
         return segment
     }
 
     func names(at index: UInt64) throws(ArchiveError) -> [SegmentName] {
-        index < .max ? try list(index..<index + 1, limit: 1).map(\.name) : []
+        let known = searched.names.filter { $0.firstIndex == index }
+        return known.isEmpty && index < .max ? try list(index..<index + 1, limit: 1).map(\.name) : known
     }
 
     func missing(_ index: UInt64) -> ArchiveError {
@@ -137,7 +141,7 @@ package struct ArchiveCatalog: Sendable {
         // Names with the same chain are copies, such as a plain and an encrypted one.
         for name in names where !segments.contains(where: { $0.name.chain == name.chain }) {
             do {
-                let segment = try archive.open(name)
+                let segment = try archive.open(name, after: searched)
                 if previous.map(segment.segment.continues) ?? true { segments.append(segment) }
                 unreadable[name.chain] = nil
             } catch {

@@ -14,6 +14,13 @@ package struct ArchivedSegment: Sendable {
     package var end: LogState { trailer.contents.end }
 }
 
+/// What a search has read last. Its final steps need the same names and trailers, and each request would cost a round trip.
+struct SearchedSegments: Sendable {
+    /// For each first index among them, these are all names that the store has listed.
+    var names: [SegmentName] = []
+    var files: [SegmentName: (file: ArchivedFile, trailer: SegmentTrailer)] = [:]
+}
+
 extension ArchiveStore {
     /// A piece up to this size is read with one request.
     private static let smallPieceBytes = 256 << 10
@@ -36,8 +43,11 @@ extension ArchiveStore {
     package func trailer(of name: SegmentName) throws(ArchiveError) -> SegmentTrailer { try openFile(name).trailer }
 
     /// Opens a closed segment, and reads its trailer and its beginning.
-    package func open(_ name: SegmentName) throws(ArchiveError) -> ArchivedSegment {
-        let (file, trailer) = try openFile(name)
+    package func open(_ name: SegmentName) throws(ArchiveError) -> ArchivedSegment { try open(name, after: SearchedSegments()) }
+
+    /// The same, but it does not read a trailer again that the search has.
+    func open(_ name: SegmentName, after search: SearchedSegments) throws(ArchiveError) -> ArchivedSegment {
+        let (file, trailer) = if let opened = search.files[name] { opened } else { try openFile(name) }
         do {
             let segment = try Segment.reading(file, firstIndex: name.firstIndex, contents: trailer.contents)
             return ArchivedSegment(name: name, trailer: trailer, segment: segment, file: file)
