@@ -7,6 +7,9 @@ archive_variants=(no_archive working hanging)
 archive_turns=6
 archive_commits=1000        # of one client, in each turn
 archive_transactions=31500  # of 9 KB: four closed segments, and the beginning of the fifth
+checked_transactions=16000  # two closed segments, whose check takes a minute
+checked_turns=10
+declare -A check_rates=([unchecked]=0 [checked]=2MiB) # the second one is the default
 archive_segment_size=64MiB
 archive_dumps=8             # at once, for their memory
 store_delay_ms=30
@@ -100,6 +103,55 @@ measure_archived_commits() {
         for variant in "${archive_variants[@]}"; do at_setup "$variant" detach_variant; done
         kill -CONT "$hanging_pid"
     done
+    say "Semi-synchronous commits without and with the check of all bytes"
+    for ((run = 1; run <= runs; run++)); do at_setup working measure_checked_commits; done
+}
+
+# Commits while the leader checks all bytes. One cluster has both variants in turns, and its pass goes on in each turn with the check.
+
+# store_reads: prints how many GET requests of the leader have succeeded.
+store_reads() {
+    curl --silent --noproxy '*' "http://127.0.0.1:${member_admin[leader]}/metrics" |
+        awk '/^kingbus_archive_requests_total/ && /kind="get"/ && /result="ok"/ { print $2 }'
+}
+
+has_checked_segments() { [ "$(archive_number "${member_admin[leader]}" segments)" -ge 3 ]; } # the first one has no transactions
+
+# measure_checked_turn VARIANT CLIENTS: adds the leader's GET requests during the commits to reads.
+measure_checked_turn() {
+    local before
+    control "${member_admin[leader]}" archive set --check-rate "${check_rates[$1]}" >/dev/null || fail "the rate of the check cannot be set"
+    measured=today.archive.$1 before=$(store_reads)
+    measure_turn "$2"
+    reads[$1]=$((reads[$1] + $(store_reads) - before))
+}
+
+measure_checked_commits() {
+    local clients turn index variants=(unchecked checked)
+    local -A reads=([unchecked]=0 [checked]=0)
+    local -x KINGBUS_SEGMENT_SIZE=$archive_segment_size
+    reset_primary
+    write_workload "CALL write_mixed($checked_transactions) //"
+    start_members
+    wait_for_members
+    roles=("all=${member_pids[*]}")
+    set_archive "${member_admin[leader]}" "checked-$run" "$store_port" --check-rate 0
+    check_variant "${member_admin[leader]}" working
+    wait_for 120 "the closed segments to be archived" has_checked_segments
+    begin_waiting
+    for clients in 1 16; do
+        for ((turn = 0; turn < checked_turns; turn++)); do
+            for index in 0 1; do measure_checked_turn "${variants[(index + turn) % 2]}" $clients; done
+        done
+        end_turns
+        for measured in today.archive.{unchecked,checked}; do note_turns $clients; done
+    done
+    note "GET requests during these commits: ${reads[checked]} with the check, ${reads[unchecked]} without"
+    # The leader's other work makes a few requests in both variants.
+    [ "${reads[checked]}" -ge $((reads[unchecked] + 3)) ] || fail "the check has not read the archive during the commits"
+    [[ $(curl --silent --noproxy '*' "http://127.0.0.1:${member_admin[leader]}/v1/archive") != *'"read_time":"'* ]] ||
+        fail "the pass of the check has ended before the commits"
+    detach_members
 }
 
 # A backlog. Each variant has one node for each run, whose name is in $side.
@@ -243,7 +295,12 @@ print_archive() {
         row "one node stores a backlog, s" "archive.$variant.backlog_seconds" "$other.backlog_seconds"
         row "  largest memory, MiB" "archive.$variant.memory_mib" "$other.memory_mib"
     done
-    heading "Archiving that backlog. Other: zstd -1 -T1"
+    heading "While the leader checks all bytes. Other: --check-rate 0"
+    for clients in 1 16; do
+        row "a semi-sync commit with three nodes, clients: $clients, ms" "archive.checked.$clients.p50_ms" "today.archive.unchecked.$clients.p50_ms"
+        row "  p99" "archive.checked.$clients.p99_ms" "today.archive.unchecked.$clients.p99_ms"
+    done
+    heading "Archiving the backlog. Other: zstd -1 -T1"
     row "processor time with the read-back, s" archive.processor_seconds zstd.archive.processor_seconds
     heading "A dump of it from the archive. Other: curl | zstd -dc"
     row "without delay, s" archive.dump_seconds curl.archive.dump_seconds
@@ -265,6 +322,8 @@ archive_aims() {
         aim "speed of storing a backlog with a $variant store, divided by that without an archive" \
             "$(ratio $key.no_archive.backlog_seconds $key.$variant.backlog_seconds)" at_least 0.8
     done
+    aim "time of a commit, one client, while the check runs, divided by that without" "$(ratio $key.{checked,unchecked}.1.p50_ms)" at_most 1.05
+    aim "the same with 16 clients" "$(ratio $key.{checked,unchecked}.16.p50_ms)" at_most 1.05
     aim "size of archived segments, divided by that of zstd -1" "$(ratio $key.bytes zstd.archive.bytes)" at_most 1.05
     aim "processor time for them with the read-back, divided by that of zstd -1" \
         "$(ratio $key.processor_seconds zstd.archive.processor_seconds)" at_most 2.5
