@@ -20,7 +20,7 @@ extension ReadOnlyFile {
 
 /// The uncompressed bytes of one object. Reads block; ``ArchiveError/init(reading:)`` gives the cause of their errors.
 ///
-/// It is made for one reader. If that reads one frame after the other, the file holds three ranges of 2 MiB and one uncompressed frame: 7.2 MiB.
+/// It is made for one reader. If that reads one frame after the other, the file holds three ranges of 1.5 MiB and one uncompressed frame: 5.7 MiB.
 /// Releasing the file cancels its requests.
 package final class ArchivedFile: ReadOnlyFile {
     /// So much of an object's end is read first. That is enough for the seek table and the trailer of a usual segment.
@@ -63,7 +63,7 @@ package final class ArchivedFile: ReadOnlyFile {
     deinit { state.withLock { $0.worker?.stop() } }
 
     /// For a reader that goes on to the end: the file then holds five ranges, and a thread of its own decompresses the next frame. That makes
-    /// 12.3 MiB. Further calls change nothing.
+    /// 9.8 MiB. Further calls change nothing.
     package func readAhead() {
         state.withLock { state in
             guard state.worker == nil, table.frames.count > 2 else { return }

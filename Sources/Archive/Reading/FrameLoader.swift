@@ -3,11 +3,12 @@ import Synchronization
 
 /// Fetches and decompresses the frames of one object. Any thread may use it, and its calls block. Releasing it cancels its requests.
 ///
-/// For frames that are loaded one after the other, it asks for ranges of 2 MiB, and stays some of them ahead.
+/// For frames that are loaded one after the other, it asks for ranges of 1.5 MiB, and stays some of them ahead.
 final class FrameLoader: Sendable {
-    private static let rangeBytes: UInt64 = 2 << 20
+    /// The largest frame fits, also if it cannot be compressed.
+    private static let rangeBytes: UInt64 = 1536 << 10
     private static let usualRanges = 3
-    /// With these, 30 ms of delay still allow 250 MB a second.
+    /// With these, 30 ms of delay still allow 190 MB a second.
     private static let maxRanges = 5
 
     /// Frames that are read by one request.
