@@ -167,9 +167,10 @@ struct ArchiveKeeper {
 
     private mutating func raiseFloor(_ settings: ArchiveSettings, _ catalog: ArchiveCatalog) throws -> UInt64 {
         let goals = [settings.retainAge.map(ArchivePurgeGoal.age), settings.retainBytes.map(ArchivePurgeGoal.bytes)].compactMap { $0 }
-        // The store's clock is read from this file.
-        if try !catalog.checkTimeline() { _ = try comparison.run(settings) }
-        let purge = try ArchivePurge(goals, of: catalog, settings, at: rules.clock()) { [rules] parts, wanted in
+        // In a store that is not mounted, the whole recorded size would seem to be missing.
+        try catalog.checkTimeline()
+        let purge = try ArchivePurge(goals, of: catalog, settings, at: rules.clock(), random: session.host.random) {
+            [rules] parts, wanted in
             // What readers need is unknown only for a moment, such as after an election.
             do { return wanted == 0 ? 0 : try rules.allowed(parts, wanted) } catch { throw ArchiveRefusal.changed }
         }

@@ -46,14 +46,16 @@ package struct ArchivePurge: Hashable, Sendable {
 
     /// Reads the trailers of the oldest segments, until one of them meets no goal.
     ///
-    /// - Parameter allowed: see ``ArchiveRetentionRules/allowed``. The last part that it gets stands for the rest of the archive.
+    /// - Parameters:
+    ///   - random: names the test object that shows the store's time.
+    ///   - allowed: see ``ArchiveRetentionRules/allowed``. The last part that it gets stands for the rest of the archive.
     init(
-        _ goals: [ArchivePurgeGoal], of catalog: ArchiveCatalog, _ settings: ArchiveSettings, at now: UInt64,
+        _ goals: [ArchivePurgeGoal], of catalog: ArchiveCatalog, _ settings: ArchiveSettings, at now: UInt64, random: () -> UInt32,
         allowed: ([LogPart], Int) throws -> Int
     ) throws {
         let isByAge = goals.contains { if case .age = $0 { true } else { false } }
         // One clock that is years ahead would delete everything.
-        let now = isByAge ? min(now, try Self.storeTime(catalog, settings)) : now
+        let now = isByAge ? min(now, try Self.storeTime(catalog, settings, number: random())) : now
         var oldest = OldestParts(settings)
         if goals.contains(where: { if case .bytes(let limit) = $0 { limit < settings.byteCount } else { false } }) {
             // Otherwise, a limit on the size would delete as many bytes too much as are missing.
@@ -75,12 +77,13 @@ package struct ArchivePurge: Hashable, Sendable {
         isPartial = kept == Self.maxParts - 1
     }
 
-    /// Seconds since 1970 by the store's clock. Only an object that was just written shows it; a paused cluster gets an earlier time.
-    private static func storeTime(_ catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws(ArchiveError) -> UInt64 {
-        let (archive, id) = (catalog.archive, catalog.timeline.id)
-        guard settings.pause == nil, settings.isTimelineStored else { return try archive.lastWrittenAt(id) ?? 0 }
-        try archive.write(try archive.timeline(id))
-        return try archive.describedAt(id) ?? 0
+    /// Seconds since 1970 by the store's clock. A paused cluster gets an earlier time, and so does one whose store is full.
+    ///
+    /// It writes no object of a timeline: tools choose between timelines by the times of these.
+    private static func storeTime(_ catalog: ArchiveCatalog, _ settings: ArchiveSettings, number: UInt32) throws(ArchiveError) -> UInt64 {
+        let writes = settings.pause == nil && settings.isTimelineStored
+        if writes, let time = try? StoreProbe(catalog.archive.store, number: number).time() { return time }
+        return try catalog.archive.lastWrittenAt(catalog.timeline.id) ?? 0
     }
 
     /// Raises the floor. The objects are deleted after this is committed.

@@ -257,7 +257,7 @@ package final class ArchiveOperations: Sendable {
             guard seen.pause == nil || isDryRun else { throw ArchiveRefusal.paused }
             let catalog = try ArchiveCatalog(try opener.open(seen, limits: Self.limits), seen, in: host.catalog)
             if seen.isTimelineStored { try catalog.checkTimeline() }
-            let purge = try ArchivePurge([goal], of: catalog, seen, at: clock(), allowed: allowed)
+            let purge = try ArchivePurge([goal], of: catalog, seen, at: clock(), random: host.random, allowed: allowed)
             if !isDryRun, purge.floor > seen.floor { try host.change(seen, in: term) { try purge.apply(to: &$0, from: seen.floor) } }
             return purge
         }

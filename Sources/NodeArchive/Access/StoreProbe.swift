@@ -43,6 +43,14 @@ struct StoreProbe {
         while let name = written.popLast() { try delete(name) }
     }
 
+    /// Seconds since 1970 by the store's clock, which only an object that was just written shows. Nil if that is not listed.
+    func time() throws(StoreError) -> UInt64? {
+        let name = prefix + "clock"
+        try store.put(name, Array("Kingbus reads the store's clock.\n".utf8))
+        defer { try? store.delete(name) }
+        return try store.list(ListQuery(prefix: name, limit: 1)).objects.first?.modifiedAt
+    }
+
     private func upload(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
         let upload = try store.beginUpload(name, expectedBytes: UInt64(bytes.count))
         try upload.write(bytes.span.bytes)
