@@ -48,6 +48,8 @@ struct ArchiveSurvey {
         guard (segmentCount, byteCount) != (seen.segmentCount, seen.byteCount), let now = session.settings, now.floor == seen.floor,
             now.holes.allSatisfy(\.isAccepted)
         else { return }
+        // The walk has not counted the segments of a hole that was repaired behind it.
+        guard pass.walk.holes.allSatisfy({ now.findings.covers($0.indexes) }) else { return }
         try session.change(seen) { archive in
             guard archive.floor == seen.floor else { return }
             // More segments may have been recorded meanwhile.

@@ -89,6 +89,18 @@ struct ArchiveCheckTests {
         }
     }
 
+    @Test func `a check does not lower the recorded size by a segment that was repaired meanwhile`() throws {
+        try story { story in
+            let before = try story.settings
+            story.world.harm(story.segments[1].key, .vanishes)
+            for round in 0..<30 {
+                try story.pass(1, afterDays: round == 0 ? 1 : 0)
+                #expect(try story.settings.segmentCount >= before.segmentCount)
+            }
+            #expect(story.world.totals["repairs"] == 1)
+        }
+    }
+
     @Test(arguments: [FeatureLevel.five, .six])
     func `a purge of the node stops at a segment that was lost since the last check, until it is repaired`(level: FeatureLevel) throws {
         try story(level: level) { story in
