@@ -511,7 +511,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             executed: state.executed, isFirstContact: state.epoch == 0, startSet: options.startSet, serverID: state.serverID,
             serverUUID: state.serverUUID, heartbeatNanoseconds: UInt64(options.heartbeat.nanoseconds), address: options.address,
             followers: followers(), blocks: settings.blocks + blocks,
-            undone: state.settings.failover.undone, acceptedLoss: settings.acceptedLoss
+            undone: state.settings.failover.undone, acceptedLoss: settings.acceptedLoss,
+            isArchivePaused: state.settings.archive?.pause != nil
         )
     }
 }

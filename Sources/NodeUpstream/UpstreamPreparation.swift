@@ -32,6 +32,8 @@ package struct UpstreamPreparation {
         var undone = GTIDSet()
         /// Transactions of the log that the server may lack.
         var acceptedLoss = GTIDSet()
+        /// Whether another cluster has written the archive, which may therefore reach further than the log.
+        var isArchivePaused = false
     }
 
     /// What the connection is for.
@@ -314,11 +316,14 @@ package struct UpstreamPreparation {
         }
         let missing = facts.purged.subtracting(dumpSet)
         guard missing.isEmpty else {
+            let archive =
+                ours.isArchivePaused
+                ? "If kingbus-ctl archive resume --dry-run names them, the archive has them: restore the cluster with kingbus-ctl recover "
+                    + "--from-archive. Otherwise read" : "Read"
             var failure = UpstreamFailure.blocked(
                 .upstreamPurged, "the upstream has purged transactions that Kingbus needs: \(missing)",
-                hint:
-                    "Read from a server that still has them. If none has, replicas can do without them once you accept the gap: kingbus-ctl upstream skip --gtid \(missing)"
-            )
+                hint: "\(archive) from a server that still has them. If none has, replicas can do without them once you accept the gap: "
+                    + "kingbus-ctl upstream skip --gtid \(missing)")
             failure.missing = missing
             throw failure
         }

@@ -175,6 +175,14 @@ import Testing
         #expect(failure?.missing == SourceFile.set("4-5"))
     }
 
+    @Test(arguments: [false, true]) func `a paused archive is advised before a skip`(isPaused: Bool) {
+        var log = ours(executed: "1-3")
+        log.isArchivePaused = isPaused
+        var preparation = UpstreamPreparation(log)
+        let hint = run(&preparation, facts: facts(purged: "\(Self.uuid):1-5"), executed: "\(Self.uuid):1-9")?.hint ?? ""
+        #expect(hint.contains("recover --from-archive") == isPaused && hint.hasSuffix("upstream skip --gtid \(Self.uuid):4-5"))
+    }
+
     @Test func `what we hold and the upstream does not know is named`() {
         var preparation = UpstreamPreparation(ours(executed: "1-12"))
         let failure = run(&preparation, facts: facts(), executed: "\(Self.uuid):1-9")
