@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import ObjectStore
 import Testing
 
 @testable import kingbus_ctl
@@ -70,9 +71,14 @@ import Testing
     @Test func `a purge names the archive as what holds it back, or as what gets a gap`() {
         let hold = PurgeHold(kind: .archive, name: "archive", bytes: 2048)
         var plan = PurgeAnswer(dryRun: true, segments: 0, bytes: 0, firstIndex: nil, purgedGTIDSet: "", heldBy: [hold], exceeded: [])
-        #expect(plan.text.hasSuffix("held back by the archive, which does not have these segments yet: 2.0 KiB\n"))
+        #expect(plan.text.hasSuffix("held back by the archive, which is not yet known to have these segments: 2.0 KiB\n"))
         (plan.heldBy, plan.exceeded) = ([], [hold])
         #expect(plan.text.hasSuffix("the archive would get a gap of 2.0 KiB\n"))
+    }
+
+    @Test(arguments: [nil, "token"]) func `only a key that expires gets a warning`(token: String?) throws {
+        let warning = try StoreCredentials(accessKeyID: "a", secretAccessKey: "s", sessionToken: token).warningIfStored
+        #expect((warning?.contains("stops when it expires") ?? false) == (token != nil))
     }
 
     @Test(arguments: [

@@ -15,6 +15,7 @@ import Testing
         archive.holes = [ArchiveHoleAnswer(firstIndex: 77, gtidSet: "\(source):40-42", reason: "it is missing", accepted: false)]
         archive.alerts = [AlertAnswer(code: "archive_damaged", message: "the archive lacks 40-42", hint: "")]
         (archive.checkRate, archive.checkAgeSeconds, archive.publicKeys) = (0, 5, ["age1new", "age1old"])
+        archive.accessKeyID = "AKIAWRITER"
         return archive
     }()
 
@@ -31,6 +32,7 @@ import Testing
         for part in ["the archive lacks 40-42 [archive_damaged]", "names and trailers 5 s ago", "age1new (encrypts)", "age1old\n"] {
             #expect(archive.text.contains(part))
         }
+        #expect(archive.text.split(separator: "\n").contains { $0.hasPrefix("access key") && $0.hasSuffix(" AKIAWRITER") })
     }
 
     @Test(arguments: [("1-3", nil), ("1-24", nil), ("1-30", nil), ("1-2", "1-2"), ("25-27", "25-27"), ("1-26", "25-26"), ("1-50", "40-42")])

@@ -14,6 +14,12 @@ import Testing
 
     private func endpoint(_ text: String) throws -> Endpoint { try #require(Endpoint(parsing: text)) }
 
+    @Test(arguments: ["\"a\"", "'a'", "a # backups", "a\t; backups"]) func `quotes and comments in a key's line are named`(id: String) {
+        expectError(.noCredentials, "quotes or a comment") {
+            try StoreCredentials(profileText: "aws_access_key_id = \(id)\naws_secret_access_key = s")
+        }
+    }
+
     @Test func `a file has the format of AWS's profiles, and its secret is never shown`() throws {
         let text =
             "\u{FEFF}# keys\r\n[default]\r\nAWS_ACCESS_KEY_ID=a\r\n aws_secret_access_key = s/+= \r\n[profile  two] ; b\n"

@@ -48,6 +48,11 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
         guard let id = section["aws_access_key_id"], let secret = section["aws_secret_access_key"] else {
             throw StoreError(.noCredentials, "the lines aws_access_key_id = … and aws_secret_access_key = … are needed")
         }
+        // As in botocore, they would be a part of the value, and the store would only report an unknown key.
+        let hasComment = id.split(whereSeparator: \.isWhitespace).dropFirst().contains { $0.first == "#" || $0.first == ";" }
+        guard !hasComment, id.first != "\"", id.first != "'" else {
+            throw StoreError(.noCredentials, "aws_access_key_id has quotes or a comment; write only the value after each =")
+        }
         try self.init(accessKeyID: id, secretAccessKey: secret, sessionToken: section["aws_security_token"] ?? section["aws_session_token"])
     }
 

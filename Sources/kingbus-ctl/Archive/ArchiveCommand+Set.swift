@@ -120,11 +120,7 @@ extension ArchiveCommand {
                 do throws(StoreError) { change.url = try url.map(StoreURL.init(parsing:))?.completed(by: credentials).description } catch {
                     throw ClusterError(.failure, error.message)
                 }
-                if credentials.sessionToken != nil {
-                    warn(
-                        "the key has a session token, so it is temporary: the archive stops when it expires. Only credentials that the nodes "
-                            + "find themselves are renewed; --no-credentials lets them do that")
-                }
+                if let warning = credentials.warningIfStored { warn(warning) }
             }
             (change.keys, change.oldKeys, change.forgetKey) = (try keys(in: keyFile), try keys(in: oldKeyFile), forgetKey)
             guard try await isAllowed(change, client) else { return .success }
@@ -209,5 +205,14 @@ extension CtlCommand {
             if confirmation.yes, !confirmation.dryRun { warn(error.message) }
             return error.message
         }
+    }
+}
+
+extension StoreCredentials {
+    /// What a person must know before the cluster stores this key; nil if it does not expire.
+    var warningIfStored: String? {
+        guard sessionToken != nil else { return nil }
+        return "the key has a session token, so it is temporary: the archive stops when it expires. Only credentials that the nodes "
+            + "find themselves are renewed; --no-credentials lets them do that"
     }
 }

@@ -94,7 +94,7 @@ extension PurgeHold {
         switch kind {
         case .reader: "a replica connected to \(name)"
         case .member: "the node \(name), which is behind"
-        case .archive: "the archive, which does not have these segments yet"
+        case .archive: "the archive, which is not yet known to have these segments"
         default: "the \(kind) \(name.onOneLine)"
         }
     }
