@@ -47,6 +47,8 @@ struct ArchiveOperationsTests {
         return order
     }
 
+    private var segments: [SegmentName] { world.objects.keys.sorted().compactMap(SegmentName.init) }
+
     private func pass(_ rounds: Int) throws {
         world.pass(rounds: rounds)
         if let violation = world.violation { throw violation }
@@ -119,6 +121,73 @@ struct ArchiveOperationsTests {
         #expect(try settings(copy).floor == 1 && settings(copy).timelines.count == 2)
     }
 
+    @Test func `a resume names the transactions of a hole at the beginning`() throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let (copy, names) = (try startCopy(), segments)
+        first.lose()
+        for name in names[..<2] { world.harm(name.key, .vanishes) }
+        let lost = try #require(first.record.executedBefore[names[2].firstIndex])
+        #expect(try refusal { try operations(copy).resume(force: true, isDryRun: true) }.message.hasSuffix("gives up \(lost)"))
+        try operations(copy).resume(force: true)
+        #expect(try settings(copy).floor == names[2].firstIndex && settings(copy).purged == lost)
+    }
+
+    @Test func `a resume gives up no segment at the beginning that the nodes have`() throws {
+        defer { end() }
+        try pass(30)
+        try operations(first).set(order())
+        try pass(30)
+        try rest()
+        let (copy, name) = (try startCopy(), segments[0])
+        first.lose()
+        world.harm(name.key, .vanishes)
+        try operations(copy).resume(force: true, isDryRun: true)
+        try operations(copy).resume(force: true)
+        try pass(30)
+        #expect(try settings(copy).floor == name.firstIndex && segments.first == name)
+    }
+
+    @Test func `a renewed description keeps the ancestors that the settings no longer have`() throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let copy = try startCopy()
+        first.lose()
+        try operations(copy).resume(force: true)
+        var later = try settings(copy)
+        (later.timelines, later.floor) = ([later.timeline], later.timeline.firstIndex)
+        let key = "\(later.timeline.id)/timeline.json"
+        let before = try #require(world.objects[key])
+        try archiver(copy).renewTimeline(of: archiver(copy).opener.catalog(later, following: nil))
+        #expect(world.objects[key]?.bytes == before.bytes && world.objects[key]?.version != before.version)
+    }
+
+    @Test func `after off, limits need a command of their own`() throws {
+        defer { end() }
+        try begin()
+        try operations(first).off()
+        for limited in [try order { $0.retainAge = 1 }, try order { $0.retainBytes = 1 }] {
+            #expect(try refusal { try operations(first).set(limited) }.hint.contains("then the limits") && first.record.archive == nil)
+        }
+        try operations(first).set(order { $0.retainAge = .some(nil) })
+    }
+
+    @Test func `after off, purged segments that could not be deleted stay purged`() throws {
+        defer { end() }
+        try begin()
+        world.undeletable = "/segments/"
+        let names = segments
+        let purged = try #require(first.record.executedBefore[names[1].firstIndex])
+        _ = try operations(first).purge(.gtidSet(purged), isDryRun: false) { $1 }
+        try pass(30)
+        try rest()
+        try operations(first).off()
+        try operations(first).set(order())
+        #expect(try segments.first == names[0] && settings(first).floor == names[1].firstIndex && settings(first).purged == purged)
+    }
+
     @Test(arguments: [false, true]) func `after off, a log that continues the archive continues it`(hasDescription: Bool) throws {
         defer { end() }
         let keys = try world.newKeys()
@@ -178,6 +247,33 @@ struct ArchiveOperationsTests {
         first.kill(first.nodes[0], for: 0)
         try pass(40)
         #expect(try settings(first).hasSegments)
+    }
+
+    // MARK: - Purge
+
+    @Test func `a dry run by age reads the store's clock, and changes no object`() throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let objects = world.objects.mapValues(\.version)
+        world.uptime += 3_600_000
+        let plan = try operations(first).purge(.age(1800), isDryRun: true) { $1 }
+        #expect(try plan.count == settings(first).segmentCount - 1 && world.objects.mapValues(\.version) == objects)
+    }
+
+    @Test func `a store that takes no more objects can be purged by age`() throws {
+        defer { end() }
+        try begin()
+        world.uptime += 3_600_000
+        try pass(30)
+        let bucket = PolicyStore(ArchiveSimulation.url, SimulatedStore(ArchiveSimulation.url, world, for: first)) { request, _ in
+            request == .read || request == .delete
+        }
+        let (host, now) = (try archiver(first), world.time)
+        let full = ArchiveOperations(
+            host: host, opener: ArchiveOpener(sealer: host.opener.sealer) { _, _ in bucket }, clock: { now }, wake: {})
+        let purge = try full.purge(.age(1800), isDryRun: false) { $1 }
+        #expect(try purge.count > 0 && settings(first).floor == purge.floor)
     }
 
     // MARK: - Places
@@ -264,6 +360,29 @@ struct ArchiveOperationsTests {
         #expect(try stored() == keys.dropFirst(2).reversed())
     }
 
+    @Test(arguments: ["/segments/", "/"]) func `no key is dropped while objects are missing`(missing: String) throws {
+        defer { end() }
+        try begin(keys: world.newKeys())
+        try rest()
+        for _ in 1..<ArchiveKeys.maxCount { try operations(first).set(order { $0.keys = try world.newKeys() }) }
+        let (objects, keys, further) = (world.objects, try settings(first).sealedKeys, try order { $0.keys = try world.newKeys() })
+        world.objects = objects.filter { !$0.key.contains(missing) }
+        #expect(throws: ArchiveRefusal.self) { try operations(first).set(further) }
+        #expect(try settings(first).sealedKeys == keys)
+        world.objects = objects
+        try operations(first).set(further)
+    }
+
+    @Test func `set reports a rule that lets objects expire, if it has tried the store`() throws {
+        defer { end() }
+        try pass(10)
+        let operations = try operations(first) { _, _ in true }
+        try operations.set(order("s3://logs"))
+        #expect(operations.announcedExpiry == PolicyStore.expiry)
+        try operations.set(order { $0.url = nil })
+        #expect(operations.announcedExpiry == nil)
+    }
+
     @Test func `an old key only decrypts`() throws {
         defer { end() }
         let (present, old) = (try world.newKeys(), try world.newKeys())
@@ -279,7 +398,10 @@ private final class PolicyStore: ObjectStore {
     /// Gets a request and its object's name, and returns whether it is allowed.
     typealias Policy = @Sendable (Request, String) -> Bool
 
+    static let expiry = "in 30 days"
+
     let url: StoreURL
+    var announcedExpiry: String? { Self.expiry }
     private let base: any ObjectStore
     private let allows: Policy
 
