@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// What a selected transaction has changed, and who made it.
