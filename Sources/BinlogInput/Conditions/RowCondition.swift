@@ -14,7 +14,7 @@ package struct RowCondition: Sendable {
     let columns: [ConditionColumn]
     /// Possible reasons why no row matches.
     let hints: [String]
-    let nearMiss = NearMiss()
+    let nearMiss: NearMiss
     /// Whether it is a `--changed`. Then ``text`` names the only column, and ``expression`` is not used.
     package private(set) var isChange = false
 
@@ -24,6 +24,7 @@ package struct RowCondition: Sendable {
         expression = try parser.condition()
         columns = parser.columns
         hints = parser.hints
+        nearMiss = NearMiss()
         self.text = text
     }
 
