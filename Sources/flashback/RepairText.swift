@@ -25,6 +25,9 @@ enum RepairText {
         if counts.alreadyOld > 0 { parts.append("Had their old values already: \(counts.alreadyOld.grouped).") }
         if counts.remembered > 0 { parts.append("Undone by an earlier run: \(counts.remembered.grouped).") }
         var lines = [parts.joined(separator: " ")]
+        if counts.remembered > 0, counts.unchanged + counts.changedElsewhere + counts.overwritten + counts.conflicts == 0 {
+            lines.append("To undo them again, first delete that run from \(RunProgress.database).\(RunProgress.tableName).")
+        }
         let file = counts.conflictsPath.map { "; see \($0)" } ?? ""
         if counts.overwritten > 0 { lines.append("Later changes were overwritten in \(counts.overwritten.counting("row"))\(file).") }
         guard counts.conflicts > 0 else { return lines }

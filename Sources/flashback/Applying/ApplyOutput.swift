@@ -84,9 +84,10 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         isInTransaction = true
         guard let (sql, table) = tables.table(plan) else { throw CodecError(.invalid, at: 0, "the input has changed: it has a new table") }
         let source = RowChanges.Source(table, sql, header, plan, at: place, transaction: number)
-        // Foreign keys that the user cannot see are left to the server.
+        // Foreign keys that the user cannot see are left to the server, unless its check would delete or change the known children.
+        let wouldCascade = plan.event.action == .insert && table.target.children.contains { $0.key.onDelete.changesRows }
         source.checksForeignKeys =
-            !targets.knowsForeignKeys
+            !targets.knowsForeignKeys && !wouldCascade
             && (foreignKeys.areMade(for: plan.event) || targets.guardsForeignKeys && !plan.event.flags.contains(.noForeignKeyChecks))
         if table.target.triggeredStatements.contains(plan.event.action.undoingStatement) {
             source.rowEvent = try undoer.writer.rowEvents.head(of: event, plan)

@@ -42,9 +42,13 @@ struct TargetTables {
                 "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)")
         }
         let deletesRows = survey.statements.values.contains { $0.contains("DELETE") }
-        if !knowsForeignKeys, deletesRows, let hidden = plan.hiddenLaterTable, let statement = grants.statementToSeeAllTables {
+        // Some servers show the foreign keys of a table only to a user who may change its whole database.
+        let hidden = plan.laterTables.filter { name in
+            name.database != "mysql" && tables[name] == nil && !["INSERT", "UPDATE"].contains { grants.has($0, database: name.database) }
+        }
+        if !knowsForeignKeys, deletesRows, let name = hidden.min(), let statement = grants.statementToSeeAllTables {
             obstacles.append(
-                "\(hidden) was changed since, and the user cannot see whether it refers to the rows that would be deleted: run \(statement)"
+                "\(name.quoted) was changed since, and the user cannot see whether it refers to the rows that would be deleted: run \(statement)"
             )
         }
     }

@@ -217,6 +217,7 @@ extension Undo {
             filter: rows, rewrite: rewrite, schema: schema, history: plan.history, naming: plan.naming, shadows: plan.shadows,
             target: migrationTarget,
             maxMemory: maxMemory / 4 / threadCount,
-            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil, usesDefaults: usesDefaults)
+            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil, usesDefaults: usesDefaults,
+            undoesMemory: mode == .repair)
     }
 }

@@ -39,7 +39,7 @@ final class MappedTable {
 
     init(
         _ map: TableMapEvent, body: [UInt8], match: SchemaStore.Match?, foreignKeys: [(child: String, key: ForeignKey)],
-        cascadeTargets: Set<String>, rows: WantedRows
+        cascadeTargets: Set<String>, rows: WantedRows, isOfRuns: Bool
     ) {
         self.map = map
         name = "`\(map.database)`.`\(map.table)`"
@@ -49,7 +49,7 @@ final class MappedTable {
         self.cascadeTargets = cascadeTargets
         knowsNames = UndoTable.knowsNames(of: map)
         hasGeneratedKey = map.hasGeneratedKey
-        isOfRuns = RunProgress.isTable(map)
+        self.isOfRuns = isOfRuns
         self.rows = rows
         isWanted = if case .nothing = rows { false } else { true }
     }

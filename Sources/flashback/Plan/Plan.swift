@@ -7,8 +7,8 @@ struct Plan {
     var units: [WorkUnit] = []
     /// For a repair: the transactions that are kept, from the first one that is undone.
     var keptUnits: [WorkUnit] = []
-    /// A table that a kept change has changed after an undone one, and that the schema does not have.
-    var hiddenLaterTable: String?
+    /// With a target: the tables in which changes are kept that are later than undone ones.
+    var laterTables: Set<TableName> = []
     /// Comments for the head of SQL output.
     var notes: [String] = []
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept

@@ -27,13 +27,14 @@ extension Planner {
             try? definitions.history.complete(&map, at: input.place.order(at: offset))
         }
         let isSequence = isMariaDB && SequenceTable.matches(map) == true
-        let wanted = isSequence || RunProgress.isTable(map) ? WantedRows.nothing : options.rows.take(map)
+        let isOfRuns = RunProgress.isTable(map, undoesMemory: options.mode == .repair)
+        let wanted = isSequence || isOfRuns ? WantedRows.nothing : options.rows.take(map)
         if !hasAllDefinitions { definitions.take(map) }
         let isShadow = leavesOutShadow(map)
         let keys = schema?.foreignKeys(to: map, at: input.place.order(at: offset)) ?? ForeignKeysToTable()
         let table = MappedTable(
             map, body: body.array, match: match, foreignKeys: keys.keys, cascadeTargets: keys.cascadeTargets,
-            rows: isShadow ? .nothing : wanted)
+            rows: isShadow ? .nothing : wanted, isOfRuns: isOfRuns)
         if isShadow, options.rows.wants(database: map.database, table: map.table) { table.newWarnings = [warningOfShadow(table)] }
         tables.map(table, id)
     }
@@ -160,8 +161,10 @@ extension Planner {
         if options.mustBeTail, !transaction.isLater { return checkHeld(table, at: offset, input) }
         guard !undone.isEmpty else { return }
         plan.keepsLaterRows = true
-        if case .missing = table.match, table.map.database != "mysql", plan.hiddenLaterTable == nil { plan.hiddenLaterTable = table.name }
-        guard options.mode == .output else { return }
+        guard options.mode == .output else {
+            plan.laterTables.insert(TableName(database: table.map.database, table: table.map.table))
+            return
+        }
         if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
             verdict.warn(
                 "changes of \(table.name) are kept, although they are later than undone ones (the first: \(place(offset, input))): "

@@ -44,8 +44,12 @@ extension Planner {
 }
 
 extension RunProgress {
-    /// Whether an event maps the table of runs.
-    static func isTable(_ map: TableMapEvent) -> Bool { map.database == database && [tableName, memoryTableName].contains(map.table) }
+    /// Whether an event maps a table of runs, whose changes are never undone.
+    ///
+    /// - Parameter undoesMemory: Whether the rows of ``UndoMemory`` are undone. A repair that is taken back must be forgotten.
+    static func isTable(_ map: TableMapEvent, undoesMemory: Bool) -> Bool {
+        map.database == database && (map.table == tableName || map.table == memoryTableName && !undoesMemory)
+    }
 
     /// Whether a statement changes only the table of runs and its database. Such statements are never undone, even if a user executed them.
     static func isOwn(_ query: borrowing QueryEvent, isMariaDB: Bool) -> Bool {

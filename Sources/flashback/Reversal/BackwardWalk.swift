@@ -22,6 +22,8 @@ struct WalkOptions: Sendable {
     var hasWriterZone = false
     /// See ``Undo/usesDefaults``.
     var usesDefaults = false
+    /// See ``RunProgress/isTable(_:undoesMemory:)``.
+    var undoesMemory = false
 }
 
 /// Reads work units from the last block to the first, and passes on their events from the last to the first.
@@ -412,7 +414,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     }
 
     private func isWanted(_ table: TableMapEvent) -> Bool {
-        if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table) { return false }
+        if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table, undoesMemory: options.undoesMemory) {
+            return false
+        }
         if ShadowName.isOfTool(table.table), options.shadows.contains(table) { return false }
         return filter.wants(database: table.database, table: table.table)
     }
