@@ -58,8 +58,8 @@ extension Flashback {
 
     /// Asks which lines are meant, if there is somebody to ask.
     private func choose(among candidates: Candidates, _ undo: Undo) throws(ToolError) -> Console.Answer {
-        let namesWriter = !filter.thread.isEmpty || filter.startPosition > 0 || filter.stopPosition != nil
-        let mayBeApplication = !namesWriter && undo.rows.conditions.isEmpty && candidates.total.mayHaveSeveralThreads
+        let namesWriter = !filter.thread.isEmpty || filter.startPosition > 0 && filter.stopPosition != nil
+        let mayBeApplication = !namesWriter && undo.rows.conditions.allSatisfy(\.isChange) && candidates.total.mayHaveSeveralThreads
         if target.isConfirmed {
             guard mayBeApplication else { return .all }
             throw ToolError(

@@ -60,6 +60,7 @@ extension Flashback {
         undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
             LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
         }
+        if let server, undo.mode != .output { undo.rememberedRuns = try RunProgress.remembered(on: server) }
         if let schema { undo.schema = try read(schema: schema, undo.rewrite) }
         if let oldSchema { undo.schema?.former = try read(schema: oldSchema, undo.rewrite) }
         return undo

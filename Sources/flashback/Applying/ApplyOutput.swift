@@ -86,9 +86,11 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         let source = RowChanges.Source(table, sql, header, plan, at: place, transaction: number)
         // Foreign keys that the user cannot see are left to the server, unless its check would delete or change the known children.
         let wouldCascade = plan.event.action == .insert && table.target.children.contains { $0.key.onDelete.changesRows }
+        let hasLoggedCascades = plan.event.action != .insert && plan.event.flags.contains(.showsCascades)
         source.checksForeignKeys =
             !targets.knowsForeignKeys && !wouldCascade
-            && (foreignKeys.areMade(for: plan.event) || targets.guardsForeignKeys && !plan.event.flags.contains(.noForeignKeyChecks))
+            && (foreignKeys.areMade(for: plan.event)
+                || targets.guardsForeignKeys && !plan.event.flags.contains(.noForeignKeyChecks) && !hasLoggedCascades)
         if table.target.triggeredStatements.contains(plan.event.action.undoingStatement) {
             source.rowEvent = try undoer.writer.rowEvents.head(of: event, plan)
         }

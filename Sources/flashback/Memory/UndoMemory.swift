@@ -21,7 +21,7 @@ final class UndoMemory {
     /// Reads what the target knows of some transactions.
     ///
     /// - Parameter later: Transactions that are not undone now, but may have been undone before.
-    /// - Throws: `conflict` if it cannot be known which of their rows were undone.
+    /// - Throws: if it cannot be known which of their rows were undone.
     init(of names: TransactionNames, later: TransactionNames? = nil, on target: Target, temporaryFolder: String) throws(ToolError) {
         self.target = target
         guard try target.hasOwnTable(RunProgress.memoryTableName), try target.hasOwnTable(RunProgress.tableName) else { return }
@@ -41,7 +41,7 @@ final class UndoMemory {
         }
         if let altered {
             throw ToolError(
-                .conflict, file: target.name,
+                .failure, file: target.name,
                 "rows of \(altered) were undone before, and their table without a key was altered since, so they cannot be recognised",
                 hint: "leave that transaction out with --exclude-gtid")
         }

@@ -25,7 +25,8 @@ final class Repair {
     ) throws(ToolError) {
         let survey = try undo.survey(plan)
         let names = try undo.names(in: plan)
-        let tables = try TargetTables(survey, of: plan, on: target)
+        var tables = try TargetTables(survey, of: plan, on: target)
+        tables.guardsForeignKeys = true
         let later = try Self.laterChanges(undo, plan, tables, names, on: target)
         self.undo = undo
         self.plan = plan

@@ -218,6 +218,6 @@ extension Undo {
             target: migrationTarget,
             maxMemory: maxMemory / 4 / threadCount,
             temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil, usesDefaults: usesDefaults,
-            undoesMemory: mode == .repair)
+            undoneOwnTables: undoneOwnTables)
     }
 }

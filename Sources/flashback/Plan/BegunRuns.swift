@@ -53,9 +53,7 @@ struct BegunRuns {
     }
 
     /// Whether a change in the table of ``RunProgress`` contains the digest of a run that was found.
-    func isNamed(in change: RawSpan) -> Bool {
-        !names.isEmpty && change.withUnsafeBytes { bytes in names.contains { bytes.firstRange(of: $0) != nil } }
-    }
+    func isNamed(in change: RawSpan) -> Bool { RunProgress.isNamed(names, in: change) }
 
     /// Removes the transactions of finished runs from a plan. If the plan has no other transactions, it keeps those of the last run, so
     /// that this run can be reported.

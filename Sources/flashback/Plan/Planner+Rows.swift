@@ -27,7 +27,7 @@ extension Planner {
             try? definitions.history.complete(&map, at: input.place.order(at: offset))
         }
         let isSequence = isMariaDB && SequenceTable.matches(map) == true
-        let isOfRuns = RunProgress.isTable(map, undoesMemory: options.mode == .repair)
+        let isOfRuns = RunProgress.isTable(map, undone: options.undoneOwnTables)
         let wanted = isSequence || isOfRuns ? WantedRows.nothing : options.rows.take(map)
         if !hasAllDefinitions { definitions.take(map) }
         let isShadow = leavesOutShadow(map)

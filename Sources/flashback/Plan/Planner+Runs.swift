@@ -23,7 +23,9 @@ extension Planner {
 
     /// Takes a row event of the table of runs.
     mutating func takeRun(_ header: EventHeader, _ head: RawSpan, _ checksum: ChecksumAlgorithm) {
-        guard runs != nil, CompressedEventReader.ordinaryType(of: header.type) != nil else { return takeRun(head) }
+        guard runs != nil || options.mode != .output, CompressedEventReader.ordinaryType(of: header.type) != nil else {
+            return takeRun(head)
+        }
         var expander = CompressedEventReader()
         // The events of a run fit into the head: see ``RunProgress/maxInputsCharacters``.
         if (try? expander.decompress(head, checksum: checksum)) != nil { takeRun(expander.event) }
@@ -36,7 +38,8 @@ extension Planner {
         transaction.hasProgress = true
         // Undoing both a change and its undoing would bring the change back, because ``UndoMemory`` has it. Only --gtid takes a repair back.
         let isRepair = options.mode == .repair && (transaction.isKept || options.transactions.includes(nil, mariaDB: nil))
-        guard isRepair || options.mode != .output && undoesOthers || runs?.isNamed(in: change) == true else { return }
+        guard isRepair || undoesOthers && RunProgress.isNamed(options.rememberedRuns, in: change) || runs?.isNamed(in: change) == true
+        else { return }
         transaction.isOfRun = true
         transaction.isKept = true
         unlistTransaction()
@@ -44,11 +47,16 @@ extension Planner {
 }
 
 extension RunProgress {
-    /// Whether an event maps a table of runs, whose changes are never undone.
+    /// Whether an event maps a table of runs, and its changes are not undone.
     ///
-    /// - Parameter undoesMemory: Whether the rows of ``UndoMemory`` are undone. A repair that is taken back must be forgotten.
-    static func isTable(_ map: TableMapEvent, undoesMemory: Bool) -> Bool {
-        map.database == database && (map.table == tableName || map.table == memoryTableName && !undoesMemory)
+    /// - Parameter undone: See ``Undo/undoneOwnTables``.
+    static func isTable(_ map: TableMapEvent, undone: [String]) -> Bool {
+        map.database == database && [tableName, memoryTableName].contains(map.table) && !undone.contains(map.table)
+    }
+
+    /// Whether a change in the table of runs contains one of these names of runs.
+    static func isNamed(_ names: [[UInt8]], in change: RawSpan) -> Bool {
+        !names.isEmpty && change.withUnsafeBytes { bytes in names.contains { bytes.firstRange(of: $0) != nil } }
     }
 
     /// Whether a statement changes only the table of runs and its database. Such statements are never undone, even if a user executed them.

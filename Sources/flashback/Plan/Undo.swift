@@ -54,6 +54,13 @@ struct Undo {
     var server: Target?
     /// With `--apply`: the runs that the target knows.
     var runs: [String: RunProgress.State] = [:]
+    /// The names of the target's runs that have rows in ``UndoMemory``.
+    var rememberedRuns: [[UInt8]] = []
+    /// The tables of ``RunProgress`` whose changes are undone like others. A repair that is taken back must be forgotten, and a server
+    /// that is rewound must get the tables that the others have.
+    var undoneOwnTables: [String] {
+        rewinds ? [RunProgress.tableName, RunProgress.memoryTableName] : mode == .repair ? [RunProgress.memoryTableName] : []
+    }
     /// Whether to show the progress of reading and writing on the user's terminal, if there is one.
     var showsProgress = false
     /// Warnings that do not depend on the inputs.

@@ -145,7 +145,13 @@ final class RepairParts: UndoSchedule {
                 let isLock = error.code == .timedOut && target.hasMetLock
                 guard error.mayBeOfBulk || isLock && !isOneTransaction else { throw isLock ? locked(error) : error }
                 // After some errors the server has rolled back the whole transaction, with its savepoint.
-                guard (try? target.query(isOneTransaction ? "ROLLBACK TO kingbus" : "ROLLBACK")) != nil else { throw error }
+                guard (try? target.query(isOneTransaction ? "ROLLBACK TO kingbus" : "ROLLBACK")) != nil else {
+                    guard error.code == .conflict else { throw error }
+                    throw ToolError(
+                        .failure, file: target.name, "the open transaction is rolled back: \(error.reason)",
+                        hint: isOneTransaction
+                            ? "nothing was changed; without --part-rows all, such rows are listed" : "run the command again")
+                }
                 guard range.count == 1 else { break }
                 if error.code == .conflict { return try list(range.lowerBound, .conflict(.refused(error.reason)), writing) }
                 guard isLock else { throw error.located(at: undoer.changes[range.lowerBound].source.place) }
@@ -179,7 +185,8 @@ final class RepairParts: UndoSchedule {
         for check in context.tables.guardsForeignKeys ? undoer.foreignKeyChecks() : [] {
             if let text = try check.violation(on: target) { throw ToolError(.conflict, file: "", text) }
         }
-        let undone = range.filter { !undoer[$0].verdict.isConflict }
+        // A row that has its old values already is not remembered: a later run may undo the change that has brought them back.
+        let undone = range.filter { undoer[$0].writes }
         try memory.store(undone, of: undoer.changes, context.names, run: writing.progress.run)
         do throws(ToolError) {
             for index in range { try list(index, undoer[index].verdict, writing) }

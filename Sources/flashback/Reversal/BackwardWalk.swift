@@ -22,8 +22,8 @@ struct WalkOptions: Sendable {
     var hasWriterZone = false
     /// See ``Undo/usesDefaults``.
     var usesDefaults = false
-    /// See ``RunProgress/isTable(_:undoesMemory:)``.
-    var undoesMemory = false
+    /// See ``Undo/undoneOwnTables``.
+    var undoneOwnTables: [String] = []
 }
 
 /// Reads work units from the last block to the first, and passes on their events from the last to the first.
@@ -414,7 +414,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     }
 
     private func isWanted(_ table: TableMapEvent) -> Bool {
-        if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table, undoesMemory: options.undoesMemory) {
+        if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table, undone: options.undoneOwnTables) {
             return false
         }
         if ShadowName.isOfTool(table.table), options.shadows.contains(table) { return false }

@@ -131,6 +131,8 @@ struct Rewind {
         let progress = try RunProgress.begin(survey.run, transactions: survey.transactionCount, inputs: inputs, on: target)
         try work.tables.announceRowEvents(of: work.plan, on: target)
         let schedule = WholeTransactions(target, work.tables, survey, .commit(progress), undoneBefore: known ?? 0)
+        // A prepared XA transaction may lock the rows beside these.
+        schedule.undoer.locksExactly = true
         try undo.walk(work.plan, ApplyOutput(schedule, work.tables, survey))
     }
 
@@ -188,6 +190,7 @@ struct Rewind {
         try Self.assignGTID(to: session)
         try session.query("XA START \(ended.xid)")
         let schedule = WholeTransactions(session, work.tables, work.survey, .leaveOpen)
+        schedule.undoer.locksExactly = true
         try undo.walk(work.plan, ApplyOutput(schedule, work.tables, work.survey))
         try session.query("XA END \(ended.xid)")
         try session.query("XA PREPARE \(ended.xid)")

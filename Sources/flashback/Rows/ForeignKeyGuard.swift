@@ -40,18 +40,20 @@ struct ForeignKeyGuard: ~Copyable {
     mutating func checks(after writes: [RowWriter.Write], of changes: RowChanges) -> [Check] {
         guard let table = writes.first.map({ changes[$0.change].table }) else { return [] }
         /// The changes whose undoing writes one of the columns, or adds or removes the whole row.
-        func touching(_ names: [String], hasImage: (RowChanges.Change) -> Bool) -> [Int] {
+        func touching(_ names: [String], orKey: Bool = false, hasImage: (RowChanges.Change) -> Bool) -> [Int] {
             let positions = names.map(table.position)
             let isGenerated = positions.contains { $0 ?? .max >= table.writtenCount }
             return writes.filter { write in
                 let change = changes[write.change]
                 return hasImage(change)
-                    && (change.before == nil || change.after == nil || isGenerated || write.assigned.contains { positions.contains($0) })
+                    && (change.before == nil || change.after == nil || isGenerated || orKey && change.key != change.oldKey
+                        || write.assigned.contains { positions.contains($0) })
             }.map(\.change)
         }
         var checks: [Check] = []
         for key in table.target.parents {
-            let rows = touching(key.columns) { $0.before != nil }
+            // The query finds a row by the key that it has after all writes.
+            let rows = touching(key.columns, orKey: true) { $0.before != nil }
             for part in Self.parts(of: rows, maxCount: KeyCondition.maxRows(table.layout)) {
                 checks.append(checkParents(of: part, key, changes))
             }

@@ -119,11 +119,13 @@ struct RowJudge {
         let needed = change.changed.lazy.filter { [rule] in rule == .wholeRows || !table.isMaintained[$0] }
         let present = rows[change.key]
         let isAsLeft = present.map { row in (0..<table.writtenCount).allSatisfy { images.isSame($0, row, after) } } ?? false
-        if !isAsLeft, needed.isEmpty {
+        if !isAsLeft, needed.isEmpty,
+            !change.changed.contains(where: { position in present.map { images.isSame(position, $0, after) } ?? false })
+        {
             decision.verdict = .alreadyOld
             return
         }
-        if rule != .wholeRows, !isAsLeft, change.key == change.oldKey || present == nil, let row = rows[change.oldKey],
+        if rule != .wholeRows, !isAsLeft, !needed.isEmpty, change.key == change.oldKey || present == nil, let row = rows[change.oldKey],
             needed.allSatisfy({ images.isSame($0, row, before) })
         {
             decision.verdict = .alreadyOld

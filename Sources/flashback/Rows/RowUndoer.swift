@@ -23,6 +23,9 @@ final class RowUndoer {
     /// Whether the rows of an event without a key need not be read back; see ``TrialRun``.
     var isProved: (RowChanges.Source) -> Bool = { _ in false }
 
+    /// Whether each statement has one row. For a list or a range, a server may also wait for the locks of other rows.
+    var locksExactly = false
+
     /// The changes of the last ``judge(_:lock:followsConflict:)``, and the decision on each.
     private(set) var range = 0..<0
     private(set) var decisions: [RowJudge.Decision] = []
@@ -88,7 +91,7 @@ final class RowUndoer {
     private func read(_ rows: [KeyCondition.Row], lock: Lock, _ take: (Chain, RowImages.Image) -> Void) throws(ToolError) {
         guard let layout = rows.first.map({ changes[$0.change].table.layout }) else { return }
         try target.setZone(isWriters: layout.isReadInZone)
-        let count = KeyCondition.maxRows(layout)
+        let count = locksExactly ? 1 : KeyCondition.maxRows(layout)
         for start in stride(from: 0, to: rows.count, by: count) {
             statement.removeAll()
             statement.append(contentsOf: layout.head)
@@ -117,7 +120,7 @@ final class RowUndoer {
                 RowWriter.Write(change: $0, assigned: self[$0].assigned, isAsLeft: self[$0].verdict == .unchanged)
             }
         }
-        let runs = writes.flatMap { writer.runs(of: $0, inBulk: inBulk) }
+        let runs = writes.flatMap { writer.runs(of: $0, inBulk: inBulk && !locksExactly) }
         if runs.contains(where: { $0.count > 1 }) { try beforeBulk() }
         for run in runs {
             let first = run[run.startIndex].change

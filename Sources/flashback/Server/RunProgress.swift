@@ -47,6 +47,13 @@ struct RunProgress {
         return runs
     }
 
+    /// The names of the runs that have rows in ``UndoMemory``. Those of older releases have none.
+    static func remembered(on target: Target) throws(ToolError) -> [[UInt8]] {
+        guard try target.hasOwnTable(memoryTableName) else { return [] }
+        let found = try read("run", where: "run IN (SELECT run FROM \(target.progressDatabase).\(memoryTableName))", on: target)
+        return found?.rows.compactMap { $0.first ?? nil } ?? []
+    }
+
     /// Returns nil if the table of runs does not exist.
     private static func read(_ columns: String, where condition: String, on target: Target) throws(ToolError) -> ResultSet? {
         guard try target.hasOwnTable(tableName) else { return nil }
