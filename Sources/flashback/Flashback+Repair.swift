@@ -62,14 +62,15 @@ extension Flashback {
         let mayBeApplication = !namesWriter && undo.rows.conditions.isEmpty && candidates.total.mayHaveSeveralThreads
         if target.isConfirmed {
             guard mayBeApplication else { return .all }
+            let options = candidates.total.hasUnknownThread ? "--gtid" : "--gtid or --thread"
             throw ToolError(
                 .usage, file: "--yes",
                 "the filters select \(CandidateText.size(candidates.total)), so the application's right writes may be undone, too",
-                hint: "name the accident with --gtid or --thread; or use --repair without --yes, and choose from the list")
+                hint: "name the accident with \(options); or use --repair without --yes, and choose from the list")
         }
         guard Console.isInteractive else {
             guard !namesWriter, candidates.lines.count > 1 else { return .all }
-            Console.show(["The plan for line 1 (for another line, use a terminal, or add --thread):"])
+            Console.show(["The plan for line 1 (to choose another line, use a terminal or more filters):"])
             return .lines([0])
         }
         let answer = Console.askForLines(of: candidates.lines.count)

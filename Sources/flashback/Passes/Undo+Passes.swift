@@ -52,7 +52,8 @@ extension Undo {
             threads.stop()
             throw error
         }
-        files.reportCopies()
+        // A repair reads its inputs several times, and the notice would interrupt its questions.
+        if mode != .repair { files.reportCopies() }
         var plan = preflight.planner.plan
         var verdict = preflight.planner.verdict
         for note in rewrite.notes { verdict.warn(note) }
