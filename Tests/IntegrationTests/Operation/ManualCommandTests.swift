@@ -83,7 +83,8 @@ extension IntegrationTests {
 
         @Test("the commands of binlog-inspect.md and flashback.md do what the pages say")
         func tools() async throws {
-            let lines = try Self.code(in: "binlog-inspect") + Self.code(in: "flashback")
+            // `RepairCommandTests` runs the dialogue with which flashback.md begins.
+            let lines = try Self.code(in: "binlog-inspect") + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
             let commands = lines.map { $0.components(separatedBy: "  #")[0].trimmingCharacters(in: .whitespaces) }
             // A command that is new in a page, or was changed there, needs its example above.
             try #require(commands == Self.examples.map(\.command))
