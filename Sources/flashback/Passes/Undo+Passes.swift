@@ -45,7 +45,8 @@ extension Undo {
         for warning in warnings { preflight.planner.verdict.warn(warning) }
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
-        inputOptions.credentials = credentials
+        // The user is asked only once for the password of the server that is both input and target.
+        inputOptions.credentials = inputs == [server?.name] ? server?.credentials : credentials
         inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.
@@ -88,8 +89,11 @@ extension Undo {
             threads.stop()
             throw error
         }
-        files.reportCopies()
+        // A repair reads its inputs several times, and the notice would interrupt its questions.
+        if mode != .repair { files.reportCopies() }
         var plan = preflight.planner.plan
+        let laterPaths = Set(preflight.later.copy?.files.map(\.path) ?? [])
+        plan.inputs.removeAll { laterPaths.contains($0.path) }
         var verdict = preflight.planner.verdict
         for note in rewrite.notes { verdict.warn(note) }
         do throws(ToolError) { try threads.finish() } catch {
@@ -124,7 +128,7 @@ extension Undo {
                     + "binlog does not name it: \(zoneAdvice)")
         }
         if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
-        if verdict.transactionCount > 0 {
+        if verdict.transactionCount > 0, mode == .output {
             for warning in Cascades.warnings(of: undone.emptied, keepsLaterRows: plan.keepsLaterRows, schema) { verdict.warn(warning) }
         }
         // The tables of an online schema change are recognised by the statements that have created them.
@@ -136,7 +140,7 @@ extension Undo {
     /// The earlier runs of the same `--apply` that may have to be continued; nil if there are none.
     private var begunRuns: BegunRuns? {
         // A run that has undone nothing cannot be continued. With --gtid, a command selects the same changes even if the binlog has grown.
-        let begun = transactions.includes(nil, mariaDB: nil) ? runs.filter { $0.value.undone > 0 } : [:]
+        let begun = transactions.includes(nil, mariaDB: nil) ? runs.filter { $0.value.undone > 0 && $0.value.transactions > 0 } : [:]
         guard !begun.isEmpty else { return nil }
         return BegunRuns(counts: Set(begun.values.map(\.transactions))) { plan in
             // If the plan cannot be read, the pass that reads it next reports the error.
@@ -168,7 +172,7 @@ extension Undo {
                 "'\(pattern)' does not leave out `\(change.database)`.`\(change.table)`, because letter case and spaces matter",
                 hint: "write the name as it is shown here to keep the changes of this table, or remove the pattern to undo them")
         }
-        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: "--where", reason) }
+        if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
         for (name, similar) in rewrite.unmet {
             guard let similar else { continue }
             throw ToolError(
@@ -247,6 +251,7 @@ extension Undo {
             filter: rows, rewrite: rewrite, schema: schema, history: plan.history, naming: plan.naming, shadows: plan.shadows,
             target: migrationTarget,
             maxMemory: maxMemory / 4 / threadCount,
-            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil, usesDefaults: usesDefaults)
+            temporaryFolder: temporaryFolder, blockBytes: blockBytes, hasWriterZone: writerZone != nil, usesDefaults: usesDefaults,
+            undoneOwnTables: undoneOwnTables)
     }
 }

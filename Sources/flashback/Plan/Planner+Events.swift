@@ -47,9 +47,13 @@ extension Planner {
         while let header = try cursor.next() {
             guard !transaction.isKept || !undone.isEmpty else { return }
             largest = max(largest, Int(header.eventLength))
+            if selectsThreads { try takeThread(header, cursor.event, checksum) }
             guard header.type == .tableMap || header.type == .xid || header.rowsType != nil else { continue }
             let endsStatement = header.endsStatement(cursor.event, layout, checksum)
             try check(header, cursor.event, at: start + UInt64(cursor.start), layout, checksum, endsStatement: endsStatement, input)
+        }
+        while listsKept, let header = try listing.next() {
+            list.keep(header, at: start + UInt64(listing.start), endsStatement: header.endsStatement(listing.event, layout, checksum))
         }
         guard !transaction.isKept, !list.blocks.takeWhole(byteCount: cursor.start, largestEvent: largest, at: start) else { return }
         while let header = try listing.next() {
@@ -64,6 +68,7 @@ extension Planner {
     mutating func take(_ header: EventHeader, _ head: RawSpan, at offset: UInt64, _ input: PlannedInput) throws(CodecError) {
         let endsStatement = header.endsStatement(head, layout, format.checksum)
         try check(header, head, at: offset, layout, format.checksum, endsStatement: endsStatement, input)
+        if listsKept { list.keep(header, at: offset, endsStatement: endsStatement) }
         guard !transaction.isKept else { return }
         list.blocks.take(header, at: offset, endsStatement: endsStatement)
         if CompressedEventReader.ordinaryType(of: header.type) != nil {
@@ -87,6 +92,7 @@ extension Planner {
             let plain = try EventHeader(decoding: expander.event)
             return try check(plain, expander.event, at: offset, layout, .none, endsStatement: endsStatement, input)
         }
+        if selectsThreads { try takeThread(header, head, checksum) }
         if renames, header.type == .tableMap || header.type == .query,
             let renamed = try options.rewrite.renamed(head, checksum: checksum, tableIDByteCount: layout.tableIDByteCount(.tableMap))
         {

@@ -27,13 +27,14 @@ extension Planner {
             try? definitions.history.complete(&map, at: input.place.order(at: offset))
         }
         let isSequence = isMariaDB && SequenceTable.matches(map) == true
-        let wanted = isSequence || RunProgress.isTable(map) ? WantedRows.nothing : options.rows.take(map)
+        let isOfRuns = RunProgress.isTable(map, undone: options.undoneOwnTables)
+        let wanted = isSequence || isOfRuns ? WantedRows.nothing : options.rows.take(map)
         if !hasAllDefinitions { definitions.take(map) }
         let isShadow = leavesOutShadow(map)
         let keys = schema?.foreignKeys(to: map, at: input.place.order(at: offset)) ?? ForeignKeysToTable()
         let table = MappedTable(
             map, body: body.array, match: match, foreignKeys: keys.keys, cascadeTargets: keys.cascadeTargets,
-            rows: isShadow ? .nothing : wanted)
+            rows: isShadow ? .nothing : wanted, isOfRuns: isOfRuns)
         if isShadow, options.rows.wants(database: map.database, table: map.table) { table.newWarnings = [warningOfShadow(table)] }
         tables.map(table, id)
     }
@@ -68,6 +69,7 @@ extension Planner {
         guard isSelected, let action = RowsEvent.action(of: type) else {
             return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
         }
+        if selectsThreads { checkThread(at: offset, input) }
         undo(action, table, at: input.place.order(at: offset))
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }
@@ -97,6 +99,7 @@ extension Planner {
             verdict.rowEventCount += 1
         }
         transaction.hasRows = true
+        if !transaction.hasProgress { undoesOthers = true }
     }
 
     private mutating func addUndone(_ table: MappedTable, at order: UInt64) {
@@ -158,6 +161,10 @@ extension Planner {
         if options.mustBeTail, !transaction.isLater { return checkHeld(table, at: offset, input) }
         guard !undone.isEmpty else { return }
         plan.keepsLaterRows = true
+        guard options.mode == .output else {
+            plan.laterTables.insert(TableName(database: table.map.database, table: table.map.table))
+            return
+        }
         if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
             verdict.warn(
                 "changes of \(table.name) are kept, although they are later than undone ones (the first: \(place(offset, input))): "
@@ -208,18 +215,20 @@ extension Planner {
     private func obstacleToConditions(_ event: RowsEvent, _ table: MappedTable) -> Obstacle? {
         guard case .matching(let condition) = table.rows else {
             if let schema, case .unknown(let gap) = table.match {
-                let reason = "the schema \(schema.source) does not show which columns \(table.name) had then, which --where needs: \(gap)"
+                let reason =
+                    "the schema \(schema.source) does not show which columns \(table.name) had then, which \(options.rows.conditionOptions) needs: \(gap)"
                 return Obstacle(reason: reason, needsSchema: true)
             }
             return Obstacle(
-                reason: "the binlog does not name the columns of \(table.name), which --where needs (binlog_row_metadata was not FULL): "
-                    + "name them with --schema, or by their numbers, as @1",
+                reason: "the binlog does not name the columns of \(table.name), which \(options.rows.conditionOptions) needs "
+                    + "(binlog_row_metadata was not FULL): name them with --schema, or by their numbers, as @1",
                 needsSchema: true)
         }
         if isMariaDB, !options.rows.conditions.isEmpty, !table.isDescribed, let obstacle = Obstacle.unknownLength(table.map) {
             return obstacle
         }
         if event.columnCount != table.map.columns.count { return RowSafety.obstacle(event, table.map).map { Obstacle(reason: $0) } }
+        if let reason = condition.obstacleToChanges(in: event) { return Obstacle(reason: "a change of \(table.name) \(reason)") }
         let isUnknown = condition.columns.first { column, _ in
             !(event.hasBefore && event.beforeColumns[bit: column] || event.hasAfter && event.afterColumns[bit: column])
         }

@@ -27,6 +27,8 @@ extension Preflight {
     /// - Throws: `usage` if selected transactions are not in the inputs. The exit code must not say that they are undone.
     func checkIsFound() throws(ToolError) {
         guard !options.mustBeTail, let (option, reason) = matches.unfound else { return }
+        // A repair has its own message for an empty selection.
+        guard option == "--gtid" || options.mode != .repair else { return }
         let inputs = "add the binlog files that are missing, or name the server as the input; an archive lacks the last seconds"
         throw ToolError(.usage, file: option, reason, hint: option == "--since" ? "check the time and its zone, or \(inputs)" : inputs)
     }

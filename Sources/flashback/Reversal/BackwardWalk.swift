@@ -22,6 +22,8 @@ struct WalkOptions: Sendable {
     var hasWriterZone = false
     /// See ``Undo/usesDefaults``.
     var usesDefaults = false
+    /// See ``Undo/undoneOwnTables``.
+    var undoneOwnTables: [String] = []
 }
 
 /// Reads work units from the last block to the first, and passes on their events from the last to the first.
@@ -179,7 +181,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     /// An event of a block that is needed.
     private struct Event {
         enum Kind {
-            case gtid, table, rows, payload, end
+            case gtid, query, table, rows, payload, end
         }
 
         var kind: Kind
@@ -202,8 +204,12 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             let event = events[index]
             let span = bytes.extracting(event.start..<event.start + event.length)
             if let place { order = place.order(at: block.offset + UInt64(event.start)) }
+            if Output.takesOrigins, event.kind == .gtid || event.kind == .query, let source {
+                output.move(to: EventPlace(unit: source, laterInput: block.input, offset: block.offset + UInt64(event.start)))
+            }
             do throws(CodecError) {
                 switch event.kind {
+                case .query: output.note(thread: UInt64(try QueryEvent(decoding: span, checksum: checksum).threadID))
                 case .table: break
                 case .end:
                     output.endTransaction()
@@ -243,9 +249,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 case .transactionPayload: kind = .payload
                 case .gtid, .anonymousGTID, .gtidTagged, .mariaDBGTID: kind = .gtid
                 case .query:
-                    guard header.endsTransaction(cursor.event, checksum) else { continue }
-                    endsStatement = true
-                    kind = .end
+                    endsStatement = header.endsTransaction(cursor.event, checksum)
+                    guard endsStatement || Output.takesOrigins else { continue }
+                    kind = endsStatement ? .end : .query
                 default:
                     endsStatement = header.endsStatement(cursor.event, layout, checksum)
                     if header.rowsType != nil { kind = .rows } else if endsStatement { kind = .end } else { continue }
@@ -357,7 +363,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             try migrator.migrate(event, header, plan, flagsOffset: layout.rowFlagsOffset(header.type), by: migration)
         } catch { throw Self.damage(error) }
         let usesDefaults = options.usesDefaults
-        if let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled && !usesDefaults }) {
+        if !Output.skipsRefusedValues,
+            let finding = migrator.findings.first(where: { $0.kind == .refused || $0.kind == .unfilled && !usesDefaults })
+        {
             // ``AlterationOutput`` has found nothing in the same rows.
             throw ToolError(.damaged, file: "", "the input has changed: a value of `\(finding.column)` \(finding.refusal.problem)")
         }
@@ -406,7 +414,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     }
 
     private func isWanted(_ table: TableMapEvent) -> Bool {
-        if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table) { return false }
+        if isMariaDB && SequenceTable.matches(table) == true || RunProgress.isTable(table, undone: options.undoneOwnTables) {
+            return false
+        }
         if ShadowName.isOfTool(table.table), options.shadows.contains(table) { return false }
         return filter.wants(database: table.database, table: table.table)
     }
