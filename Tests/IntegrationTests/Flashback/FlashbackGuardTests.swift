@@ -34,6 +34,10 @@ private struct GuardBench {
         return copy
     }
 
+    private func oldSchema() throws -> String {
+        try folder.write("CREATE TABLE g.t (id INT PRIMARY KEY, net INT, gross INT);", to: "old.sql")
+    }
+
     /// The GTID of the last transaction, and that of the next one.
     private func gtids() async throws -> (last: String, next: String) {
         let text = try await server.query("SELECT @@GLOBAL.\(server.tested.isMySQL ? "gtid_executed" : "gtid_binlog_pos")")[0][0]
@@ -56,7 +60,8 @@ private struct GuardBench {
     func readsWhatTheCopyLacks() async throws {
         let copy = try await mistake()
         try await server.run("ALTER TABLE g.t MODIFY net INT AFTER gross;")
-        try await apply([copy])
+        #expect(try await apply([copy], 4).contains("MODIFY net INT AFTER gross"))
+        try await apply(["--old-schema", try oldSchema(), copy])
     }
 
     func refusesWhatIsNotFound() async throws {
@@ -77,9 +82,7 @@ private struct GuardBench {
         let copy = try await mistake()
         try await server.run("SET sql_log_bin=0; ALTER TABLE g.t ADD w INT DEFAULT 7 AFTER id;")
         #expect(try await apply([copy], 4).split(separator: "\n").last?.contains("kingbus-ctl pitr") == true)
-        try await apply([
-            "--old-schema", try folder.write("CREATE TABLE g.t (id INT PRIMARY KEY, net INT, gross INT);", to: "old.sql"), copy,
-        ])
+        try await apply(["--old-schema", try oldSchema(), copy])
         #expect(try await server.query("SELECT w FROM g.t") == [["7"]])
     }
 
