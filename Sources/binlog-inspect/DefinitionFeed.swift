@@ -9,7 +9,7 @@ struct DefinitionFeed {
     /// Nil if there is no schema, or if the output does not need the names of columns.
     private let schema: SchemaStore?
     private let isWatching: Bool
-    /// Makes an empty ``created``; nil if there is a schema, or if the log cannot give the names of columns.
+    /// Makes an empty ``created``; nil if there is a schema, or if the log cannot or must not give the names of columns.
     private let makeCreated: (() -> CreatedTables)?
     /// The tables that were created since the last gap in the inputs.
     private(set) var created: CreatedTables?
@@ -28,7 +28,10 @@ struct DefinitionFeed {
         // A server does not send the transactions that the filters leave out.
         let hasGaps = !options.filter.isEmpty && inputs.contains { InputKind(of: $0) == .server }
         let (rewrite, hints) = (options.print.rewrite, options.hints)
-        makeCreated = namesNoColumns || hasGaps || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
+        // Scripts rely on the keys and values of json and sql, and on how a condition compares a column that it names by its number.
+        let isForScripts =
+            [.json, .sql].contains(options.print.format) || options.print.rows.conditions.contains(where: \.comparesNumbered)
+        makeCreated = namesNoColumns || hasGaps || isForScripts || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
         guard let schema else { return }
         guard !isWatching else {
             schema.watch()

@@ -96,6 +96,7 @@ import Testing
             ("ALTER TABLE t MODIFY net tinyint AFTER gross", false), ("ALTER TABLE t MODIFY gross tinyint AFTER net", true),
             ("ALTER TABLE t RENAME COLUMN net TO tax", false), ("ALTER TABLE t MODIFY gross tinyint unsigned", false),
             ("ALTER TABLE t DROP net, ADD net tinyint FIRST", true), ("CREATE TABLE t (gross tinyint, net tinyint)", false),
+            ("CREATE TABLE t (net tinyint, total tinyint)", true), ("ALTER TABLE t ADD total tinyint", true),
         ])
     func outdatedSchema(statement: String, fits: Bool) throws {
         let verdict = try Self.verdict(schema: "CREATE TABLE t (net tinyint, gross tinyint)", before: [statement])
@@ -111,6 +112,7 @@ import Testing
             CREATE TABLE t (id int);
             """
         #expect(try Self.verdict(schema: dumps).outcome == .reversible)
+        #expect(try Self.verdict(schema: dumps.replacing("shop", with: "copy").replacing("t (id", with: "u (id")).outcome == .reversible)
     }
 
     @Test("an old schema that shows the table of today is not trusted")

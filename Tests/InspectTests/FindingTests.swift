@@ -49,6 +49,15 @@ import Testing
         #expect(lines.dropFirst() == ["0-1-1 8 2 update d.t (net, gross)", "0-1-2 9 1 update d.t (gross)"])
     }
 
+    @Test("json, and a condition with the number of a column, do not use the log's CREATE TABLE")
+    func numbers() throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write(Self.shop().bytes)
+        #expect(try Self.inspect([path], [], .json).lines.contains { $0.contains(#""after":{"@1":0,"@2":2}"#) })
+        #expect(try Self.inspect(Self.shop(), ["--where", "@2=7"]).lines == ["0-1-2 9 1 update d.t (@2)"])
+        withExtendedLifetime(folder) {}
+    }
+
     @Test("a transaction of several work units has one line")
     func large() throws {
         var file = ScriptedFile(serverVersion: "11.8.2-MariaDB")

@@ -17,6 +17,8 @@ package struct RowCondition: Sendable {
     let nearMiss: NearMiss
     /// Whether it is a `--changed`. Then ``text`` names the only column, and ``expression`` is not used.
     package private(set) var isChange = false
+    /// Whether it compares the value of a column that it names by its number, as `@1`.
+    package var comparesNumbered: Bool { !isChange && columns.contains { $0.name.hasPrefix("@") } }
 
     /// - Throws: ``ParseError`` if a part of the text cannot be parsed. No part is ignored.
     package init(parsing text: String) throws(ParseError) {

@@ -19,7 +19,8 @@ enum SchemaText {
     // MARK: - Several dumps in one file
 
     /// A dump of one database has no USE, and names the database only in its header: `-- Host: db1    Database: shop`. If the file has
-    /// dumps of several databases, this replaces each header with a USE of the same length. A single dump fits a database of any name.
+    /// dumps of several databases with tables of the same name, this replaces each header with a USE of the same length. Other dumps fit
+    /// a database of any name.
     private static func withDatabasesOfHeaders(_ text: [UInt8]) -> [UInt8] {
         let headers = text.split(separator: UInt8(ascii: "\n")).compactMap { line -> (line: Range<Int>, database: String)? in
             guard line.starts(with: "-- Host: ".utf8), let label = line.firstRange(of: " Database: ".utf8) else { return nil }
@@ -32,7 +33,8 @@ enum SchemaText {
             guard use.count <= line.count else { continue }
             result.replaceSubrange(line, with: use + repeatElement(UInt8(ascii: " "), count: line.count - use.count))
         }
-        return result
+        let names = (try? TableSchema.tables(parsing: result))?.map { $0.name.lowercased() } ?? []
+        return Set(names).count < names.count ? result : text
     }
 
     // MARK: - Migrations

@@ -320,8 +320,10 @@ struct Printer: ~Copyable {
         }
         let query = try QueryEvent(decoding: event, checksum: checksum)
         let thread = hasLine && showsEveryEvent ? EventText.appendQuery(query, with: &clientText, to: &details) : nil
-        // Old servers do not write a GTID event before BEGIN.
-        if !transaction.isAnnounced, Self.isBegin(query.query) { transaction.begin() }
+        // Old servers do not write a GTID event before BEGIN, or before a statement that is a transaction of its own.
+        if !transaction.isAnnounced, Self.isBegin(query.query) || options.format == .transactions && !transaction.isInside {
+            transaction.begin()
+        }
         transaction.isAnnounced = false
         transaction.threadID = UInt64(query.threadID)
         if options.format != .sql, options.format != .summary { transaction.charset = clientText.charset(of: query) }
