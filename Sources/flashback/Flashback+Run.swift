@@ -17,6 +17,9 @@ extension Flashback {
         undo.givesNewKeys = noPrimaryKey
         undo.hints = identity.hints
         undo.findsRows = target.url != nil
+        undo.comparesUndone = target.undone
+        // A node has checked this itself. It knows which later transactions it has undone before, or will undo next.
+        undo.refusesLaterChanges = target.rewind && target.whileSession == nil
         undo.stopsOnMissingRow = stopOnMissingRow
         undo.usesDefaults = useDefaults
         undo.writerZone = zone.writerTimeZone
@@ -43,6 +46,7 @@ extension Flashback {
                     logLine(.warning, $0)
                 }
             }
+            if target.verify == nil, !target.disableLogBin { try server?.checkIsPrimary() }
             if let server, target.repairURL != nil {
                 code = try repair(undo, on: server)
             } else {
@@ -91,6 +95,7 @@ extension Flashback {
         }
         let (plan, verdict) = try undo.examine(inputs)
         logLine(verdict)
+        if !check, let advice = VerdictText.advice(verdict) { logLine(.error, advice) }
         guard verdict.outcome == .reversible else { return ExitCode(verdict.outcome) }
         guard let server else {
             if !check { try undo.write(plan, to: outputFile) }
