@@ -101,6 +101,12 @@ extension Flashback {
             if filter.hasRelativeTimes { command.replaceTimes(with: fixed) }
             return inputs
         }
+        guard oldSchema == nil || path == inputs.first else {
+            throw ToolError(
+                .usage, file: "--old-schema",
+                "it describes the beginning of the inputs, but these transactions have no GTIDs, and are in \(path)",
+                hint: "select them with --thread, --where or times, and add --yes")
+        }
         var input = path
         if !inputs.contains(path), var url = inputs.lazy.filter(MySQLURL.isURL).compactMap({ try? MySQLURL(parsing: $0) }).first {
             url.path = String(path.split(separator: "/").last ?? "")
@@ -120,7 +126,8 @@ extension Flashback {
     private func check(_ choice: Choice, isAllOf plan: Plan, _ undo: Undo) throws(ToolError) {
         var tally = Candidates.Tally()
         try undo.walk(plan, SummaryOutput { tally.add($0) })
-        guard (tally.transactionCount, tally.rowCount) != (choice.tally.transactionCount, choice.tally.rowCount) else { return }
+        guard choice.spansInputs || (tally.transactionCount, tally.rowCount) != (choice.tally.transactionCount, choice.tally.rowCount)
+        else { return }
         throw ToolError(
             .usage, file: "--repair", "these transactions have no GTIDs, and other transactions or the end of a file are between them",
             hint: "choose one line at a time, the latest first; or select them with --thread or --where, and add --yes")

@@ -46,7 +46,7 @@ extension Flashback {
                     logLine(.warning, $0)
                 }
             }
-            if target.verify == nil, !target.disableLogBin { try server?.checkIsPrimary() }
+            if target.verify == nil, !target.disableLogBin, !target.dryRun { try server?.checkIsPrimary() }
             if let server, target.repairURL != nil {
                 code = try repair(undo, on: server)
             } else {

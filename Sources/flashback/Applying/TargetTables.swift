@@ -37,7 +37,7 @@ struct TargetTables {
         try self.init(survey, on: target, changes: true)
         guardsForeignKeys = plan.keepsLaterRows || !survey.hasUncheckedRows
         let grants = try target.grants()
-        if let name = triggered.first, let statement = grants.statementToApplyRowEvents(isMariaDB: target.connection.isMariaDB) {
+        if let name = triggered.first, let statement = grants.statementToApplyRowEvents(on: target) {
             obstacles.append(
                 "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)")
         }
@@ -110,8 +110,9 @@ struct TargetTables {
 
 extension Grants {
     /// The statement that allows BINLOG statements; nil if they are allowed.
-    func statementToApplyRowEvents(isMariaDB: Bool = false) -> String? {
-        let own = isMariaDB ? "BINLOG REPLAY" : "REPLICATION_APPLIER"
+    func statementToApplyRowEvents(on target: Target) -> String? {
+        let isOld = target.connection.serverVersion.hasPrefix("5.7.")
+        let own = target.connection.isMariaDB ? "BINLOG REPLAY" : isOld ? "SUPER" : "REPLICATION_APPLIER"
         return ["SUPER", "BINLOG_ADMIN"].contains { statement(for: [$0]) == nil } ? nil : statement(for: [own])
     }
 }

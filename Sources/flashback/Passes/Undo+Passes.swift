@@ -46,7 +46,8 @@ extension Undo {
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
         // The user is asked only once for the password of the server that is both input and target.
-        inputOptions.credentials = inputs == [server?.name] ? server?.credentials : credentials
+        let readsTarget = server.map { server in inputs.allSatisfy { $0 == server.name || $0.hasPrefix("\(server.name)/") } } ?? false
+        inputOptions.credentials = readsTarget ? server?.credentials : credentials
         inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.

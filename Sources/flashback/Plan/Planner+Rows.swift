@@ -158,6 +158,9 @@ extension Planner {
         // An unwanted table has a warning only if it is a shadow table.
         if !table.isWanted, !transaction.isKept, let warning = table.newWarnings.popLast() { verdict.warn(warning) }
         if isSelected { noteKeptChange(at: offset, input) }
+        if isSelected, transaction.isMissed, !transaction.hasProgress, firstMissed == nil {
+            firstMissed = transaction.name ?? place(offset, input)
+        }
         if options.mustBeTail, !transaction.isLater { return checkHeld(table, at: offset, input) }
         guard !undone.isEmpty else { return }
         plan.keepsLaterRows = true

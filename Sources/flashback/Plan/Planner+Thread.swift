@@ -6,7 +6,7 @@ import Common
 extension Planner {
     /// Keeps the transaction if the event is the first one with its thread, and `--thread` does not name that.
     mutating func takeThread(_ header: EventHeader, _ head: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
-        guard !transaction.hasThread, !transaction.isKept else { return }
+        guard !transaction.hasThread, !transaction.isKept || transaction.isMissed else { return }
         let thread: UInt64? =
             switch header.type {
             case .query: UInt64(try QueryEvent(decoding: head, checksum: checksum).threadID)
@@ -15,9 +15,12 @@ extension Planner {
             }
         guard let thread else { return }
         transaction.hasThread = true
-        guard !options.rows.wants(thread: thread) else { return }
-        transaction.isKept = true
-        unlistTransaction()
+        if options.rows.wants(thread: thread) {
+            if !transaction.isKept { list.keptBlocks.cut(to: transaction.keptList) }
+        } else {
+            (transaction.isKept, transaction.isMissed) = (true, false)
+            list.blocks.cut(to: transaction.list)
+        }
     }
 
     /// Refuses selected rows whose thread is not known.

@@ -34,6 +34,8 @@ struct Planner: ~Copyable {
     var hasReportedKept = false
     /// Whether a transaction is undone that no run of flashback has made.
     var undoesOthers = false
+    /// The first transaction with selected rows that ``Transaction/isMissed``.
+    var firstMissed: String?
 
     var layout: EventLayout { format.layout }
     var isMariaDB: Bool { format.isMariaDB }
@@ -109,7 +111,11 @@ struct Planner: ~Copyable {
     }
 
     /// Whether the transaction belongs into ``Plan/keptUnits``.
-    var listsKept: Bool { options.mode == .repair && transaction.isKept && !transaction.isOfRun && !undone.isEmpty }
+    var listsKept: Bool {
+        // With --thread, it is not known at the first events whether a transaction is kept.
+        options.mode == .repair && (transaction.isKept || selectsThreads && !transaction.hasThread) && !transaction.isOfRun
+            && !undone.isEmpty
+    }
 
     // MARK: - What is found
 

@@ -25,11 +25,18 @@ extension Preflight {
     }
 
     /// - Throws: `usage` if selected transactions are not in the inputs. The exit code must not say that they are undone.
-    func checkIsFound() throws(ToolError) {
-        guard !options.mustBeTail, let (option, reason) = matches.unfound else { return }
-        // A repair has its own message for an empty selection.
-        guard option == "--gtid" || options.mode != .repair else { return }
+    mutating func checkIsFound() throws(ToolError) {
+        guard !options.mustBeTail else { return }
         let inputs = "add the binlog files that are missing, or name the server as the input; an archive lacks the last seconds"
+        if let missed = planner.firstMissed, options.transactions.included == nil {
+            let reason = "the filters also select changes that the server has made after the inputs (the first: \(missed))"
+            // Without an end or a thread, the selection ends with the inputs.
+            guard options.transactions.until == nil, !planner.selectsThreads else {
+                throw ToolError(.usage, file: "the inputs", reason, hint: inputs)
+            }
+            if options.transactions.since != nil { planner.verdict.warn("\(reason); they are not undone") }
+        }
+        guard let (option, reason) = matches.unfound else { return }
         throw ToolError(.usage, file: option, reason, hint: option == "--since" ? "check the time and its zone, or \(inputs)" : inputs)
     }
 
@@ -55,6 +62,8 @@ extension Preflight {
         planner.verdict.add(
             Verdict.Blocker(
                 gtid: transaction.name, file: input.path, position: transaction.begin,
-                reason: "the server has executed it after the selected transactions, and it may depend on them; select it too"))
+                reason:
+                    "the server has executed it after the selected transactions, and it may depend on them; select it too, unless an earlier rewind has undone it: then use --apply --disable-log-bin"
+            ))
     }
 }

@@ -309,6 +309,7 @@ struct Preflight: ~Copyable {
         var next = Transaction(
             gtid: head.gtid, mariaDBGTID: head.mariaDBGTID, isInPart: isInPart, isKept: !isWanted || isLater, begin: offset)
         next.isLater = isWanted && isLater
+        next.isMissed = !isOfInputs && stop == nil && options.transactions.wants(head)
         walk.beginTransaction(head, isWanted: !next.isKept)
         planner.begin(consume next, of: input, planner.format)
         if options.mustBeTail, head.gtid == nil, !planner.transaction.isKept {

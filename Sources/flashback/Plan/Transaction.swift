@@ -22,6 +22,8 @@ struct Transaction {
     var isDecidedXA = false
     /// Whether a run of `--apply` or `--repair` made it, and it is left out for that reason.
     var isOfRun = false
+    /// Whether the filters for transactions would select it, but only the target has it, and not the inputs.
+    var isMissed = false
     /// Whether it has changed the tables of ``RunProgress``.
     var hasProgress = false
     /// Whether it is only kept because it is after the unfinished run that the command continues.

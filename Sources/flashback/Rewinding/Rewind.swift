@@ -94,7 +94,9 @@ struct Rewind {
         var tables = try TargetTables(survey, on: target, changes: true)
         tables.guardsForeignKeys = plan.keepsLaterRows && !survey.hasUncheckedRows
         if let obstacle = tables.obstacles.first { throw RewindRefusal(.data, obstacle.withoutAdvice) }
-        if !tables.triggered.isEmpty, let statement = grants.statementToApplyRowEvents() { throw RewindRefusal(.privilege, statement) }
+        if !tables.triggered.isEmpty, let statement = grants.statementToApplyRowEvents(on: target) {
+            throw RewindRefusal(.privilege, statement)
+        }
         try target.query("COMMIT")
         return Work(plan: plan, survey: survey, tables: tables)
     }
