@@ -144,7 +144,8 @@ extension Flashback {
             return .irreversible
         }
         if !target.isConfirmed || target.dryRun {
-            Console.show(RepairText.plan(try repair.preview(), settings, triggeredTables: repair.triggeredTables))
+            Console.show(
+                RepairText.plan(try repair.preview(), settings, triggeredTables: repair.triggeredTables, deletesRows: repair.deletesRows))
             guard !target.dryRun, Console.isInteractive else {
                 Console.show(["Nothing was changed. To repair these rows:", "    \(command.text)"])
                 if target.dryRun { return .success }

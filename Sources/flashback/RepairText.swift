@@ -3,7 +3,7 @@ import Common
 /// What `--repair` prints before and after its run.
 enum RepairText {
     /// What the run will do with the rows, as far as they are now.
-    static func plan(_ counts: RepairCounts, _ settings: RepairSettings, triggeredTables: [TableName]) -> [String] {
+    static func plan(_ counts: RepairCounts, _ settings: RepairSettings, triggeredTables: [TableName], deletesRows: Bool) -> [String] {
         let kinds = [
             (counts.unchanged, "as the accident left them", "will be repaired"),
             (counts.changedElsewhere, "changed since, in other columns", "will be repaired; those columns stay"),
@@ -16,7 +16,8 @@ enum RepairText {
         let parts = settings.partRows.map { "In parts of up to \(UInt64($0).counting("row"))." } ?? "In one transaction."
         let tables = triggeredTables.map(\.quoted).joined(separator: ", ")
         let triggers = tables.isEmpty ? "No trigger fires." : "The triggers of \(tables.onOneLine) do not fire."
-        return CandidateText.table(rows, rightAligned: [0]) + ["\(parts) \(triggers) Unique and foreign keys may add conflicts."]
+        let deletion = deletesRows ? ["Rows that these changes have inserted will be DELETED."] : []
+        return CandidateText.table(rows, rightAligned: [0]) + deletion + ["\(parts) \(triggers) Unique and foreign keys may add conflicts."]
     }
 
     /// What the run has done.
@@ -26,13 +27,14 @@ enum RepairText {
         if counts.remembered > 0 { parts.append("Undone by an earlier run: \(counts.remembered.grouped).") }
         var lines = [parts.joined(separator: " ")]
         if counts.remembered > 0, counts.unchanged + counts.changedElsewhere + counts.overwritten + counts.conflicts == 0 {
-            lines.append("To undo them again, first delete that run from \(RunProgress.database).\(RunProgress.tableName).")
+            lines.append(
+                "To undo them again, first delete the rows with their GTID from \(RunProgress.database).\(RunProgress.memoryTableName).")
         }
         let file = counts.conflictsPath.map { "; see \($0)" } ?? ""
         if counts.overwritten > 0 { lines.append("Later changes were overwritten in \(counts.overwritten.counting("row"))\(file).") }
         guard counts.conflicts > 0 else { return lines }
         lines.append("Left alone for your decision: \(counts.conflicts.counting("row"))\(file).")
-        let advice = settings.overwrites ? "" : ", or add --on-conflict overwrite to that command"
+        let advice = settings.overwrites || counts.overwritable == 0 ? "" : ", or add --on-conflict overwrite to that command"
         return lines + ["Correct them by hand\(advice)."]
     }
 

@@ -53,6 +53,15 @@ struct TargetTables {
         }
     }
 
+    /// Adds an obstacle if a DELETE may have changed rows of tables that the user cannot see.
+    mutating func refuseUnknownCascades(_ survey: Survey, on target: Target) throws(ToolError) {
+        guard survey.mayHideCascades, let name = survey.statements.filter({ $0.value.contains("INSERT") }).keys.min(),
+            let statement = try target.grants().statementToSeeAllTables
+        else { return }
+        obstacles.append(
+            "the user cannot see whether foreign keys have passed the DELETE from \(name.quoted) on to other tables: run \(statement)")
+    }
+
     /// The end of an obstacle that names another output.
     static let outputAdvice = ": undo its changes with the output of --output"
 

@@ -19,14 +19,24 @@ final class Repair {
     /// The tables whose rows are written by BINLOG statements, so that no trigger fires.
     var triggeredTables: [TableName] { context.tables.triggered }
 
+    /// Whether inserted rows are deleted.
+    var deletesRows: Bool { context.survey.statements.values.contains { $0.contains("DELETE") } }
+
     /// Asks the target about the tables, and reads the later changes of their rows from the log. It changes nothing.
     init(
         _ undo: Undo, _ plan: Plan, on target: Target, _ settings: RepairSettings, logLine: @escaping (LogLevel, String) -> Void
     ) throws(ToolError) {
+        // With a filter, the server would still remember the rows as repaired.
+        guard !plan.takesRunBack || undo.rows.isEmpty else {
+            throw ToolError(
+                .usage, file: "--gtid", "it names transactions of an earlier repair, which can only be taken back whole",
+                hint: "leave out the filters for tables and rows")
+        }
         let survey = try undo.survey(plan)
         let names = try undo.names(in: plan)
         var tables = try TargetTables(survey, of: plan, on: target)
         tables.guardsForeignKeys = true
+        try tables.refuseUnknownCascades(survey, on: target)
         let later = try Self.laterChanges(undo, plan, tables, names, on: target)
         self.undo = undo
         self.plan = plan

@@ -9,6 +9,8 @@ struct Plan {
     var keptUnits: [WorkUnit] = []
     /// With a target: the tables in which changes are kept that are later than undone ones.
     var laterTables: Set<TableName> = []
+    /// Whether a transaction is undone that a run of flashback has made.
+    var takesRunBack = false
     /// Comments for the head of SQL output.
     var notes: [String] = []
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept

@@ -99,7 +99,7 @@ extension Planner {
             verdict.rowEventCount += 1
         }
         transaction.hasRows = true
-        if !transaction.hasProgress { undoesOthers = true }
+        if transaction.hasProgress { plan.takesRunBack = true } else { undoesOthers = true }
     }
 
     private mutating func addUndone(_ table: MappedTable, at order: UInt64) {

@@ -36,7 +36,8 @@ extension Preflight {
             }
             if options.transactions.since != nil { planner.verdict.warn("\(reason); they are not undone") }
         }
-        guard let (option, reason) = matches.unfound else { return }
+        // A repair has its own message for an empty selection.
+        guard let (option, reason) = matches.unfound, option == "--gtid" || options.mode != .repair else { return }
         throw ToolError(.usage, file: option, reason, hint: option == "--since" ? "check the time and its zone, or \(inputs)" : inputs)
     }
 

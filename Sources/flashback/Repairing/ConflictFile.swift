@@ -83,7 +83,8 @@ final class ConflictFile {
         if lines.count >= Self.bufferBytes { try flush() }
     }
 
-    private func flush() throws(ToolError) {
+    /// Writes the lines, so that an interrupted repair leaves them.
+    func flush() throws(ToolError) {
         defer { lines.removeAll(keeping: Self.bufferBytes) }
         var rest = lines.unsafeBytes[...]
         while !rest.isEmpty {

@@ -115,6 +115,7 @@ final class RepairParts: UndoSchedule {
         case .overwritten: counts.overwritten += 1
         case .conflict:
             counts.conflicts += 1
+            if verdict.reason == .changed { counts.overwritable += 1 }
             for key in Set([undoer.changes[index].key, undoer.changes[index].oldKey]) { _ = try seen.update(key) { $0.balance = 1 } }
         }
     }
@@ -191,7 +192,7 @@ final class RepairParts: UndoSchedule {
         do throws(ToolError) {
             for index in range { try list(index, undoer[index].verdict, writing) }
             // The file has the only copy of the values that are overwritten.
-            if context.settings.overwrites { try writing.conflicts.sync() }
+            if context.settings.overwrites { try writing.conflicts.sync() } else { try writing.conflicts.flush() }
             if !isOneTransaction { try target.query(undone.isEmpty ? "ROLLBACK" : "COMMIT") }
         } catch {
             // The rows are counted, so they must not be tried again.

@@ -23,6 +23,8 @@ struct RepairCounts {
     var overwritten: UInt64 = 0
     /// The row needs a decision.
     var conflicts: UInt64 = 0
+    /// The conflicts that `--on-conflict overwrite` can resolve.
+    var overwritable: UInt64 = 0
     /// The file that lists the conflicts and the overwritten rows; nil if nothing was written.
     var conflictsPath: String?
 }

@@ -33,13 +33,14 @@ struct RowJudge {
     }
 
     enum Reason: Equatable, CustomStringConvertible {
-        case gone, changed, keyTaken, laterConflict, triggerAndGenerated
+        case gone, goneWithoutKey, changed, keyTaken, laterConflict, triggerAndGenerated
         /// The server, or a check after the write, has refused the old values.
         case refused(String)
 
         var description: String {
             switch self {
             case .gone: "the row is gone, or has another key"
+            case .goneWithoutKey: "the row was changed or deleted since, and cannot be found without a primary key"
             case .changed: "the row was changed since"
             case .keyTaken: "another row has its key"
             case .laterConflict: "a later selected change of the row is not undone"

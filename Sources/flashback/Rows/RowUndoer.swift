@@ -129,7 +129,7 @@ final class RowUndoer {
             guard rule != .wholeRows, !changes[first].table.layout.hasKey, changes[first].after != nil else {
                 throw ToolError(.conflict, file: "", "a statement has not found its row")
             }
-            decisions[first - range.lowerBound].verdict = .conflict(.gone)
+            decisions[first - range.lowerBound].verdict = .conflict(.goneWithoutKey)
         }
         blamed = nil
         for group in groups {
