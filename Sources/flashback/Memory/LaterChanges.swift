@@ -63,6 +63,16 @@ final class LaterChanges {
         return found
     }
 
+    /// Takes a selected change. If it has changed a key, the later changes of its row also count under the old key, for earlier ones.
+    func follow(_ change: RowChanges.Change) throws(ToolError) {
+        guard change.table.layout.hasKey, change.key != change.oldKey, let place = change.source.place?.order,
+            try order(change.key, Self.anyColumn, after: place) != nil
+        else { return }
+        for column in [Self.anyColumn, Self.keyColumn] + change.table.names.map(TransactionNames.digest) {
+            if let last = try order(change.key, column, after: place) { try record(change.oldKey, column, at: last) }
+        }
+    }
+
     /// The place of the last kept change of a row, for the user.
     func lastChange(of change: RowChanges.Change) throws(ToolError) -> UInt64? {
         let place = change.source.place?.order ?? 0

@@ -55,9 +55,9 @@ final class Repair {
         let keepsSelected = undo.rows.selectsRows
         kept.units = plan.keptUnits + (keepsSelected ? plan.units : [])
         let keptNames = try unfiltered.names(in: kept)
-        // An entry for the row, one for its key, and one for each column; twice if the key changes.
+        // An entry for the row, one for its key, and one for each column; twice if the key changes, and again if a selected change has changed it.
         var capacity: UInt64 = 0
-        try unfiltered.walk(kept, ChangeOutput(tables.tables) { _, columns in capacity += UInt64(5 + columns.count) })
+        try unfiltered.walk(kept, ChangeOutput(tables.tables) { _, columns in capacity += 4 * UInt64(5 + columns.count) })
         let later = try LaterChanges(capacity: capacity, in: undo.temporaryFolder)
         if keepsSelected {
             try undo.walk(

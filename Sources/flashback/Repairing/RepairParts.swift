@@ -69,6 +69,7 @@ final class RepairParts: UndoSchedule {
 
     func takeLast() throws(ToolError) {
         let (changes, last) = (undoer.changes, undoer.changes.all.count - 1)
+        try context.later.follow(changes[last])
         if try memory.take(changes[last].digest, of: transaction.name) {
             counts.remembered += 1
             return changes.removeLast()
