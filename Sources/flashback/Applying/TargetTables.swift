@@ -37,7 +37,7 @@ struct TargetTables {
         try self.init(survey, on: target, changes: true)
         guardsForeignKeys = plan.keepsLaterRows || !survey.hasUncheckedRows
         let grants = try target.grants()
-        if let name = triggered.first, let statement = grants.statementToApplyRowEvents(isMariaDB: target.connection.isMariaDB) {
+        if let name = triggered.first, let statement = grants.statementToApplyRowEvents(on: target) {
             obstacles.append(
                 "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)")
         }
@@ -51,6 +51,15 @@ struct TargetTables {
                 "\(name.quoted) was changed since, and the user cannot see whether it refers to the rows that would be deleted: run \(statement)"
             )
         }
+    }
+
+    /// Adds an obstacle if a DELETE may have changed rows of tables that the user cannot see.
+    mutating func refuseUnknownCascades(_ survey: Survey, on target: Target) throws(ToolError) {
+        guard survey.mayHideCascades, let name = survey.statements.filter({ $0.value.contains("INSERT") }).keys.min(),
+            let statement = try target.grants().statementToSeeAllTables
+        else { return }
+        obstacles.append(
+            "the user cannot see whether foreign keys have passed the DELETE from \(name.quoted) on to other tables: run \(statement)")
     }
 
     /// The end of an obstacle that names another output.
@@ -110,8 +119,9 @@ struct TargetTables {
 
 extension Grants {
     /// The statement that allows BINLOG statements; nil if they are allowed.
-    func statementToApplyRowEvents(isMariaDB: Bool = false) -> String? {
-        let own = isMariaDB ? "BINLOG REPLAY" : "REPLICATION_APPLIER"
+    func statementToApplyRowEvents(on target: Target) -> String? {
+        let isOld = target.connection.serverVersion.hasPrefix("5.7.")
+        let own = target.connection.isMariaDB ? "BINLOG REPLAY" : isOld ? "SUPER" : "REPLICATION_APPLIER"
         return ["SUPER", "BINLOG_ADMIN"].contains { statement(for: [$0]) == nil } ? nil : statement(for: [own])
     }
 }
