@@ -40,7 +40,7 @@ package struct DefinitionWalk {
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
     /// The first reason why some statements are not known.
-    private var gap: String?
+    package private(set) var gap: String?
     /// How many bytes of the files after the last input may still be read.
     private var laterBytes: UInt64
 

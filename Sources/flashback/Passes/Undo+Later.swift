@@ -41,7 +41,7 @@ extension Undo {
         _ executed: Target.Executed
     ) throws(ToolError) -> Bool {
         guard let reach = walk.reach else { return false }
-        try checkGaps(in: reach, executed)
+        try checkGaps(in: reach, executed, hasMissingFile: walk.gap != nil)
         if executed.isReached(by: reach) { return true }
         do throws(ToolError) {
             OpenFiles.raiseLimit()
@@ -58,9 +58,10 @@ extension Undo {
     }
 
     /// Transactions between the inputs cannot be added after them, because the order of statements matters.
-    private func checkGaps(in reach: LogReach, _ executed: Target.Executed) throws(ToolError) {
+    private func checkGaps(in reach: LogReach, _ executed: Target.Executed, hasMissingFile: Bool) throws(ToolError) {
         let skipped = reach.skipped.subtracting(reach.gtids).intersection(executed.gtids)
-        guard !skipped.isEmpty || reach.skipsMariaDB else { return }
+        // Without GTIDs, only the names of the files show a gap.
+        guard !skipped.isEmpty || reach.skipsMariaDB || hasMissingFile && reach.last?.head.name == nil else { return }
         throw ToolError(
             .failure, file: "the inputs", "files are missing between the inputs" + (skipped.isEmpty ? "" : ", with \(skipped)"),
             hint: "name those files too, or name the server, a node or the archive as the input")
@@ -71,7 +72,7 @@ extension Undo {
         if error.code == .notPermitted {
             let account = (try? target.grants())?.account ?? "the user"
             hint =
-                "run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account), or name inputs that reach to the end of its binlog"
+                "run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account), or name inputs that have all of its GTIDs"
         }
         return ToolError(
             error.code, file: target.name, "it is not known what the server has executed after the selected transactions (\(error.reason))",
