@@ -98,7 +98,7 @@ import Testing
             """
         #expect(
             try Self.reasons(Self.changes, schema) == [
-                "`shop`.`a` has triggers (`log`), which sql would fire again, although the rows already hold their effects; binlog output does not fire them"
+                "`shop`.`a` has triggers (`log`), which sql would fire again, although the rows already hold their effects; --repair, --apply and binlog output do not fire them"
             ])
         #expect(try Self.verdict(Self.changes, schema).outcome == .irreversible)
         #expect(try Self.reasons(Self.changes, schema, output: .binlog) == [])

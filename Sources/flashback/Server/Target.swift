@@ -182,6 +182,9 @@ final class Target {
                 "--verify needs SELECT on the tables; --apply INSERT, UPDATE, DELETE and TRIGGER too, and CREATE, SELECT, INSERT and "
                 + "UPDATE on \(RunProgress.database).* (with --disable-log-bin on \(RunProgress.localDatabase).*)"
         }
+        if case .server(.optionPreventsStatement) = error.code {
+            told.hint = "if that is no longer the primary, run the same command at the new one"
+        }
         return told
     }
 

@@ -13,9 +13,10 @@ extension IntegrationTests {
             let local = try await written.run(program, options + [written.directory.path])
             let archived = try await written.run(program, options + [written.place.url])
             #expect(local.status == .code(0) && archived.status == .code(0), "\(options): \(local.errors) \(archived.errors)")
-            #expect(
-                !local.output.isEmpty && archived.textWithoutFiles == local.textWithoutFiles,
-                "\(options): \(local.errors) \(archived.errors)")
+            let isSame =
+                options.contains("binlog")
+                ? archived.output.withoutEventTimes == local.output.withoutEventTimes : archived.textWithoutFiles == local.textWithoutFiles
+            #expect(!local.output.isEmpty && isSame, "\(options): \(local.errors) \(archived.errors)")
         }
 
         private func restore(_ written: WrittenArchive, _ options: String...) async throws -> (result: CommandResult, path: String) {

@@ -123,7 +123,7 @@ extension IntegrationTests {
             // A row that has the key of a deleted row.
             try await server.execute("UPDATE fb.t SET v='b' WHERE id=2; INSERT INTO fb.t VALUES (3, 'other')")
             let taken = try await Self.apply(to: server.flashbackURL, [file], expecting: 5)
-            #expect(taken.errors.contains("`fb`.`t`: the row `id`=3 cannot be restored: Duplicate entry '3'"))
+            #expect(taken.errors.contains("`fb`.`t`: the row `id`=3 cannot be restored: another row has its key"))
             try await server.execute("DELETE FROM fb.t WHERE id=3")
             try await Self.apply(to: server.flashbackURL, [file])
             #expect(try await server.flashbackSums(of: ["t"]) == before)
@@ -194,15 +194,13 @@ extension IntegrationTests {
             }
         }
 
-        @Test("tables with triggers, and tables without transactions, are refused before anything is changed")
+        @Test("tables without transactions, and tables that are gone, are refused before anything is changed")
         func refusals() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(FlashbackWorkload.mysqlSetUp(hasExtras: true))
             let file = try await server.binlog(of: FlashbackWorkload.mysqlChanges)
             let after = try await server.flashbackSums(of: FlashbackWorkload.mysqlTables)
             try await server.execute("ALTER TABLE fb.pt RENAME COLUMN z TO renamed; DROP TABLE fb.uq")
-            let triggers = try await Self.apply(to: server.flashbackURL, [file, "--table", "fb.trg"], expecting: 3)
-            #expect(triggers.errors.contains("`fb`.`trg` has triggers (`t1`)"))
             let myISAM = try await Self.apply(to: server.flashbackURL, [file, "--table", "fb.my-isam"], expecting: 3)
             #expect(myISAM.errors.contains("`fb`.`my-isam` is a table of MyISAM"))
             #expect(try await server.query("SHOW DATABASES LIKE 'kingbus%'").isEmpty)

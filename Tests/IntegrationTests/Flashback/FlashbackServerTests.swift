@@ -24,7 +24,8 @@ extension IntegrationTests.Flashback {
             within: .seconds(300))
         #expect(undone.status == .code(0) && undone.errors.contains("were copied into"), "\(undone.errors)")
         try await Self.flashback(["--output", "binlog", "-o", folder.path("same"), server.binlog(2), server.binlog(3)])
-        #expect(try Data(contentsOf: URL(filePath: folder.path("undo"))) == Data(contentsOf: URL(filePath: folder.path("same"))))
+        let outputs = try ["undo", "same"].map { try Data(contentsOf: URL(filePath: folder.path($0))).withoutEventTimes }
+        #expect(outputs[0] == outputs[1])
         try await Self.replay(folder.path("undo"), into: server)
         #expect(try await server.query(tables) == before)
     }

@@ -98,7 +98,8 @@ struct InspectServerTests {
         #expect(excluded.text.contains("third") && !excluded.text.contains("second"))
         let positions = try await Self.inspect(["--gtid", "\(source):4", "--table", "notes"] + (try server.binlogs()))
         let told = try await Self.inspect(["--gtid", "\(source):4", "--table", "notes", url])
-        #expect(told.text == positions.text)
+        // The server does not send the CREATE TABLE, which names the columns.
+        #expect(told.text == positions.text.replacing("id=2, text=", with: "@1=2, @2="))
         #expect(told.text.contains("Write_rows"))
 
         try await server.run("PURGE BINARY LOGS TO '\(URL(filePath: try server.binlogs()[2]).lastPathComponent)'")

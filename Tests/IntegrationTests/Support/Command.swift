@@ -53,3 +53,18 @@ enum Command {
         return result
     }
 }
+
+extension Data {
+    /// A binlog that flashback has written, without the times of its events and their checksums, which differ from run to run.
+    var withoutEventTimes: Data {
+        var bytes = [UInt8](self)
+        var start = 4
+        while start + 19 <= bytes.count {
+            let end = start + (0..<4).reduce(0) { $0 | Int(bytes[start + 9 + $1]) << (8 * $1) }
+            guard end >= start + 19, end <= bytes.count else { break }
+            for range in [start..<start + 4, end - 4..<end] { bytes.replaceSubrange(range, with: [0, 0, 0, 0]) }
+            start = end
+        }
+        return Data(bytes)
+    }
+}
