@@ -86,8 +86,16 @@ final class UndoMemory {
         return true
     }
 
+    /// What is stored for a change whose row had its old values already. It does not count as undone, because a later run may undo the
+    /// change that has brought these values back.
+    static func ofOldRow(_ digest: UInt64) -> UInt64 { ~digest }
+
     /// Stores changes that the open transaction has undone.
-    func store(_ undone: [Int], of changes: RowChanges, _ names: TransactionNames, run: String) throws(ToolError) {
+    ///
+    /// - Parameter isOld: Whether the row of a change had its old values already.
+    func store(_ undone: [Int], of changes: RowChanges, _ names: TransactionNames, run: String, isOld: (Int) -> Bool = { _ in false })
+        throws(ToolError)
+    {
         var start = 0
         statement.removeAll()
         while start < undone.count {
@@ -100,7 +108,9 @@ final class UndoMemory {
             let keyless = Set(part.lazy.map { changes[$0].table }.filter { !$0.layout.hasKey }.map(\.target.layoutDigest))
             keyless.sorted().map(\.littleEndian).withUnsafeBytes { statement.append(hex: $0) }
             statement.append("',x'")
-            part.map { changes[$0].digest.littleEndian }.withUnsafeBytes { statement.append(hex: $0) }
+            part.map { (isOld($0) ? Self.ofOldRow(changes[$0].digest) : changes[$0].digest).littleEndian }.withUnsafeBytes {
+                statement.append(hex: $0)
+            }
             statement.append("')")
             guard start == undone.count || statement.count >= Self.maxStatementBytes else { continue }
             try target.execute(statement)

@@ -75,7 +75,9 @@ final class RepairParts: UndoSchedule {
             return changes.removeLast()
         }
         let order = try context.later.obstacle(to: changes[last])
+        let wasOld = try memory.take(UndoMemory.ofOldRow(changes[last].digest), of: transaction.name)
         changes[last].laterOrder = order
+        changes[last].wasOld = wasOld
     }
 
     func endTransaction(_ number: UInt64) {}
@@ -146,14 +148,7 @@ final class RepairParts: UndoSchedule {
             do throws(ToolError) { return try attempt(range, writing) } catch {
                 let isLock = error.code == .timedOut && target.hasMetLock
                 guard error.mayBeOfBulk || isLock && !isOneTransaction else { throw isLock ? locked(error) : error }
-                // After some errors the server has rolled back the whole transaction, with its savepoint.
-                guard (try? target.query(isOneTransaction ? "ROLLBACK TO kingbus" : "ROLLBACK")) != nil else {
-                    guard error.code == .conflict else { throw error }
-                    throw ToolError(
-                        .failure, file: target.name, "the open transaction is rolled back: \(error.reason)",
-                        hint: isOneTransaction
-                            ? "nothing was changed; without --part-rows all, such rows are listed" : "run the command again")
-                }
+                try rollBack(after: error)
                 guard range.count == 1 else { break }
                 if error.code == .conflict { return try list(range.lowerBound, .conflict(.refused(error.reason)), writing) }
                 guard isLock else { throw error.located(at: undoer.changes[range.lowerBound].source.place) }
@@ -168,6 +163,16 @@ final class RepairParts: UndoSchedule {
         let middle = range.lowerBound + range.count / 2
         try repair(range.lowerBound..<middle, writing)
         try repair(middle..<range.upperBound, writing)
+    }
+
+    private func rollBack(after cause: ToolError) throws(ToolError) {
+        do { try target.query(isOneTransaction ? "ROLLBACK TO kingbus" : "ROLLBACK") } catch {
+            guard isOneTransaction, target.lastRefusal != nil else { throw error }
+            // After some errors the server has rolled back the whole transaction, with its savepoint.
+            throw ToolError(
+                .failure, file: target.name, "the transaction is rolled back: \(cause.reason)",
+                hint: "nothing was changed; without --part-rows all, such rows are listed")
+        }
     }
 
     private func locked(_ error: ToolError) -> ToolError {
@@ -187,9 +192,8 @@ final class RepairParts: UndoSchedule {
         for check in context.tables.guardsForeignKeys ? undoer.foreignKeyChecks() : [] {
             if let text = try check.violation(on: target) { throw ToolError(.conflict, file: "", text) }
         }
-        // A row that has its old values already is not remembered: a later run may undo the change that has brought them back.
-        let undone = range.filter { undoer[$0].writes }
-        try memory.store(undone, of: undoer.changes, context.names, run: writing.progress.run)
+        let undone = range.filter { undoer[$0].writes || undoer[$0].verdict == .alreadyOld && !undoer.changes[$0].wasOld }
+        try memory.store(undone, of: undoer.changes, context.names, run: writing.progress.run) { !undoer[$0].writes }
         do throws(ToolError) {
             for index in range { try list(index, undoer[index].verdict, writing) }
             // The file has the only copy of the values that are overwritten.

@@ -46,6 +46,8 @@ final class RowChanges {
         let digest: UInt64
         /// The place in the log of a later change that is in the way.
         var laterOrder: UInt64?
+        /// Whether an earlier run has found the row with its old values.
+        var wasOld = false
 
         var table: ChangedTable { source.table }
     }

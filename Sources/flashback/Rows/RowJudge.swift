@@ -89,6 +89,8 @@ struct RowJudge {
             case (nil, nil): break
             }
         }
+        // The row was right once, so other values are the work of the application, or of the undoing of an earlier change.
+        if change.wasOld, decision.verdict.isConflict { decision.verdict = .alreadyOld }
         if decision.verdict.isConflict { conflicts.formUnion([change.key, change.oldKey]) }
         return decision
     }
@@ -108,7 +110,9 @@ struct RowJudge {
     private mutating func decideInsertion(_ change: RowChanges.Change, _ after: RowImages.Image) -> Verdict {
         guard let present = rows[change.key] else { return rule != .wholeRows && change.laterOrder == nil ? .alreadyOld : .conflict(.gone) }
         let isUnchanged = change.laterOrder == nil && isSame(present, after, change.table)
-        guard isUnchanged || rule == .overwriting && hasLoggedReferences(change, present, after) else { return .conflict(.changed) }
+        guard isUnchanged || rule == .overwriting && !change.wasOld && hasLoggedReferences(change, present, after) else {
+            return .conflict(.changed)
+        }
         rows[change.key] = nil
         return isUnchanged ? .unchanged : .overwritten(.changed)
     }
@@ -135,7 +139,7 @@ struct RowJudge {
         guard let present else { return decision.verdict = .conflict(.gone) }
         let isIntact =
             change.laterOrder == nil && (isAsLeft || rule != .wholeRows && needed.allSatisfy { images.isSame($0, present, after) })
-        guard isIntact || rule == .overwriting, isAsLeft || hasLoggedReferences(change, present, after) else {
+        guard isIntact || rule == .overwriting && !change.wasOld, isAsLeft || hasLoggedReferences(change, present, after) else {
             return decision.verdict = .conflict(.changed)
         }
         guard change.key == change.oldKey || rows[change.oldKey] == nil else { return decision.verdict = .conflict(.keyTaken) }
