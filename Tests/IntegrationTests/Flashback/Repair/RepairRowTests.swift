@@ -13,6 +13,9 @@ extension IntegrationTests {
                 "an UPDATE": server.undoesUpdate,
                 "an UPDATE of two columns": server.leavesRowWhole,
                 "columns that the server maintains": server.acceptsMaintainedColumns,
+                "a wider selection": server.undoesRowThatWasOld,
+                "a key that a later selected change has moved": server.followsMovedKey,
+                "a child without a key": server.insertsNoOrphanWithoutKey,
                 "a DELETE": server.undoesDelete,
                 "an INSERT": server.undoesInsert,
                 "later children": { try await server.keepsLaterChildren(on: mysql) },
@@ -101,7 +104,37 @@ extension RepairedServer {
         try await expect("SELECT * FROM t", ["1 10 5 50 \(first)", "2 20 4 80 \(sold)"])
     }
 
+    fileprivate func undoesRowThatWasOld() async throws {
+        try await begin(with: Self.items(1))
+        let first = try await commit("UPDATE t SET price=0")
+        let second = try await commit("UPDATE t SET price=10")
+        for selection in [first, "\(first),\(second)"] {
+            #expect(try await undo(selection).conflicts.isEmpty)
+            try await expect("SELECT * FROM t", ["1 10 5"])
+        }
+    }
+
+    fileprivate func followsMovedKey() async throws {
+        try await begin(with: Self.items(1))
+        let accident = try await commit("UPDATE t SET price=0; UPDATE t SET id=7")
+        try await run("UPDATE t SET price=5; UPDATE t SET price=0")
+        #expect(try await undo(accident, expecting: 5).listedIDs == [1])
+        try await expect("SELECT * FROM t", ["1 0 5"])
+    }
+
     // MARK: - DELETE and INSERT
+
+    fileprivate func insertsNoOrphanWithoutKey() async throws {
+        try await begin(
+            with: """
+                CREATE TABLE parent (id INT PRIMARY KEY); INSERT INTO parent VALUES (1);
+                CREATE TABLE t (id INT, v INT, p INT, FOREIGN KEY (p) REFERENCES parent (id)); INSERT INTO t VALUES (1,1,1)
+                """)
+        let accident = try await commit("BEGIN; UPDATE t SET v=2; DELETE FROM t; COMMIT")
+        try await run("DELETE FROM parent")
+        _ = try await undo(accident, expecting: 5)
+        try await expect("SELECT COUNT(*) FROM t", ["0"])
+    }
 
     /// Other rows take the key of row 2 and the unique key of row 3. Row 4 loses its parent, and row 5 is inserted again.
     fileprivate func undoesDelete() async throws {
