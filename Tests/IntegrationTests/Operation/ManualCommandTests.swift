@@ -30,6 +30,7 @@ extension IntegrationTests {
             Example(
                 command: "binlog-inspect --history shop.orders --where 'id=42' kingbus-data",
                 prints: ["  insert shop.orders  ", "'new' → 'paid'", "  delete shop.orders  "], omits: ["'done'"]),
+            Example(command: "binlog-inspect --format transactions --since -15m kingbus-data", prints: ["shop.orders"]),
             Example(command: "binlog-inspect --format json kingbus-data", prints: [#""type":"delete","before":{"id":42,"#]),
             Example(
                 command: "binlog-inspect --format summary --interval 1m kingbus-data",
@@ -84,7 +85,10 @@ extension IntegrationTests {
         @Test("the commands of binlog-inspect.md and flashback.md do what the pages say")
         func tools() async throws {
             // `RepairCommandTests` runs the dialogue with which flashback.md begins.
-            let lines = try Self.code(in: "binlog-inspect") + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
+            // A line that begins with a time is a sample of the output.
+            let lines =
+                try Self.code(in: "binlog-inspect").filter { $0.first?.isNumber != true }
+                + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
             let commands = lines.map { $0.components(separatedBy: "  #")[0].trimmingCharacters(in: .whitespaces) }
             // A command that is new in a page, or was changed there, needs its example above.
             try #require(commands == Self.examples.map(\.command))
