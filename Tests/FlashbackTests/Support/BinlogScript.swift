@@ -121,7 +121,8 @@ struct ReadEvent {
             case .writeRows: "write \(event.tableID)\(event.rowFlags & 1 == 1 ? " end" : "")"
             case .updateRows: "update \(event.tableID)\(event.rowFlags & 1 == 1 ? " end" : "")"
             case .deleteRows: "delete \(event.tableID)\(event.rowFlags & 1 == 1 ? " end" : "")"
-            case .query: event.bytes.contains(UInt8(ascii: "@")) ? nil : "begin"
+            // The header and the checksum depend on the time, and can have any byte.
+            case .query: event.bytes.dropFirst(EventHeader.byteCount).dropLast(4).contains(UInt8(ascii: "@")) ? nil : "begin"
             case .xid: "commit"
             default: nil
             }
