@@ -53,7 +53,7 @@ extension ArchiveReport.Writing {
         let stored = end.map { $0.executed.subtracting($0.skipped) } ?? settings.purged
         lostGTIDs = holes.filter(\.isAccepted).compactMap(\.gtids).reduce(lost) { $0.union($1) }
         let archived = holes.compactMap(\.gtids).reduce(stored) { $0.subtracting($1) }
-        // An accepted hole is no exception: any transaction could be in it.
+        // This also holds for an accepted hole: any transaction could be in it.
         archivedGTIDs = holes.allSatisfy { $0.gtids != nil } ? archived : nil
     }
 }

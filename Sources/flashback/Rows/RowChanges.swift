@@ -80,6 +80,7 @@ final class RowChanges {
         beforeLast = images.mark
         rows.append(event.extracting(row.event.rows))
         let (before, after) = images.add(row, source.sql, table.layout)
+        // The images follow from the kind of the event, not from its bytes, and each kind has one.
         guard let image = after ?? before else { preconditionFailure("a change has at least one image") }
         let key = images.identity(of: image, table.layout)
         var oldKey = key
@@ -120,6 +121,7 @@ final class RowChanges {
         var event = source.plan.event
         event.rows = all[index].bytes
         source.sql.prepare(for: event)
+        // The same plan has read these bytes before they were copied, so no input can make this fail.
         do throws(CodecError) { try Self.read(rows.unsafeBytes.bytes, event, source, body) } catch {
             preconditionFailure("a row that was read before cannot be read: \(error)")
         }

@@ -21,7 +21,7 @@ struct RowJudge {
         case overwritten(Reason)
         case conflict(Reason)
 
-        /// Nil unless the user must be told of the row.
+        /// Why the row is in the file of conflicts; nil if it is not.
         var reason: Reason? {
             switch self {
             case .overwritten(let reason), .conflict(let reason): reason

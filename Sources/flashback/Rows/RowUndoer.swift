@@ -175,6 +175,7 @@ final class RowUndoer {
         for index in written {
             let source = changes[index].source
             changes.read(index) { row, sql in
+                // The proof begins empty, and ``RowChanges/accepts(_:)`` keeps changes with other columns out of the group.
                 guard proof.accepts(sql, row.event) else { preconditionFailure("the changes of a table have different columns") }
                 // Only the last state of a row is proved, because the others do not last.
                 if row.event.hasAfter { proof.withdraw(row, sql) }

@@ -291,7 +291,7 @@ struct ArchiveOperationsTests {
         try copy.put(key, object.bytes.dropLast(20))
         let operations = try operations(first) { _, _ in true }
         #expect(try refusal { try operations.set(moved) }.message.contains(key))
-        // The copy of a damaged archive is no worse than the original.
+        // The copy of a damaged archive may have the same holes as the original.
         world.objects[key]?.bytes.removeLast(20)
         try operations.set(moved)
     }
