@@ -10,6 +10,7 @@
 #include <openssl/rsa.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 // SHA-256 of a few bytes. Since OpenSSL 3, SHA256() looks up the algorithm by its name and allocates memory, which takes several times as long as
 // the hash of an entry's header.

@@ -32,6 +32,8 @@ package struct AdminClient: Sendable {
 
     private final class Known: Sendable {
         let addresses = Mutex(KnownAddresses())
+        /// The name or the UUID of the cluster that requests are for, and its name; nil for any cluster.
+        let cluster = Mutex<(wanted: String, name: String?)?>(nil)
     }
 
     /// A successful answer.
@@ -40,6 +42,8 @@ package struct AdminClient: Sendable {
         package let body: [UInt8]
         /// False if the node knows no leader, so that the answer may be out of date. Older releases do not report this.
         package fileprivate(set) var hasLeader: Bool = true
+        /// The name of the cluster that was asked for a change; nil for other requests, and if it has no name.
+        package fileprivate(set) var changedCluster: String?
 
         package init(endpoint: String, body: [UInt8]) {
             self.endpoint = endpoint
@@ -58,6 +62,9 @@ package struct AdminClient: Sendable {
 
     /// The header with which a node reports that it knows no leader.
     package static let noLeaderHeader: String = "Kingbus-No-Leader"
+
+    /// The header with the name or the UUID of the cluster that a request is for. The nodes of other clusters refuse it.
+    package static let clusterHeader: String = "Kingbus-Cluster"
 
     package static let defaultEndpoint = "http://127.0.0.1:8707"
 
@@ -191,6 +198,51 @@ package struct AdminClient: Sendable {
         throw Self.noAnswer(failures, option: option)
     }
 
+    // MARK: - Which cluster
+
+    /// The longest time for which the nodes are asked for their cluster, so that a silent one delays a command only a little.
+    private static let identityTime = Duration.milliseconds(400)
+
+    /// The cluster's name, as far as ``identify(named:)`` has found it.
+    package var clusterName: String? { known.cluster.withLock { $0?.name } }
+
+    /// Asks all nodes which cluster they belong to. From then on, the nodes of other clusters refuse the requests of this client, also those
+    /// that have not answered now. Nodes of older releases are not checked.
+    ///
+    /// - Parameter name: the name that the cluster must have; nil for any.
+    /// - Throws: if the addresses lead to two clusters.
+    package func identify(named name: String?) async throws(ClusterError) {
+        async let ready: Void = findAnsweringNode()
+        let found = await withTaskGroup(of: (String, ClusterAnswer?)?.self) { group in
+            for endpoint in endpoints {
+                group.addTask { (endpoint, try? await send(.GET, "/v1/cluster", nil, to: endpoint, isNoted: false).decoded()) }
+            }
+            group.addTask {
+                try? await Task.sleep(for: Self.identityTime)
+                return nil
+            }
+            defer { group.cancelAll() }
+            var found: [String: ClusterAnswer] = [:]
+            for _ in endpoints {
+                guard case let (endpoint, cluster)?? = await group.next() else { break }
+                found[endpoint] = cluster
+            }
+            return endpoints.compactMap { endpoint in found[endpoint].map { (endpoint: endpoint, cluster: $0) } }
+        }
+        await ready
+        if let first = found.first, let other = found.first(where: { $0.cluster.id != first.cluster.id }) {
+            throw ClusterError(
+                .failure,
+                "the addresses lead to two clusters: \(first.endpoint) belongs to \(first.cluster.shownName), and \(other.endpoint) to "
+                    + other.cluster.shownName, hint: "correct the addresses of \(option), or those in the file that names them",
+                reason: "other_cluster")
+        }
+        let first = found.first?.cluster
+        known.cluster.withLock { $0 = (name ?? first?.id).map { ($0, name ?? first?.name) } }
+    }
+
+    // MARK: - Requests
+
     private enum Probe: Sendable {
         case answered
         case failed(Int)
@@ -241,9 +293,10 @@ package struct AdminClient: Sendable {
             hint: "check that kingbus-node runs, and name its --admin-listen address with \(option)")
     }
 
+    /// - Parameter isNoted: whether the outcome counts for the order in which later requests try the addresses.
     private func send(
         _ method: HTTPMethod, _ path: String, _ body: [UInt8]?, to endpoint: String, within time: TimeAmount? = nil,
-        isRetried: Bool = false
+        isRetried: Bool = false, isNoted: Bool = true
     ) async throws(ClusterError) -> Answer {
         let (start, time) = (ContinuousClock.now, time ?? requestTimeout)
         if !isRetried, let error = known.addresses.withLock({ $0.silence(of: endpoint, at: start) }) { throw error }
@@ -252,6 +305,7 @@ package struct AdminClient: Sendable {
         request.headers.add(name: "Accept", value: "application/json")
         // For the node's audit trail.
         request.headers.add(name: "From", value: Self.person)
+        if let cluster = known.cluster.withLock({ $0?.wanted }) { request.headers.add(name: Self.clusterHeader, value: cluster) }
         if let token { request.headers.add(name: "Authorization", value: "Bearer \(token)") }
         if let body {
             request.headers.add(name: "Content-Type", value: "application/json")
@@ -274,13 +328,16 @@ package struct AdminClient: Sendable {
             failure.isUnknownName = (error as? LookupError) == LookupError.unknownName
             http.forgetAddress(of: endpoint)
             // A request is cancelled if another node has answered.
-            if !Task.isCancelled { known.addresses.withLock { $0.failed(endpoint, failure, after: ContinuousClock.now - start, at: .now) } }
+            if isNoted, !Task.isCancelled {
+                known.addresses.withLock { $0.failed(endpoint, failure, after: ContinuousClock.now - start, at: .now) }
+            }
             throw failure
         }
         guard (200..<300).contains(status.code) else { throw Self.failure(status, bytes, endpoint) }
-        known.addresses.withLock { $0.answered(endpoint) }
+        if isNoted { known.addresses.withLock { $0.answered(endpoint) } }
         var answer = Answer(endpoint: endpoint, body: bytes)
         answer.hasLeader = hasLeader
+        if method != .GET { answer.changedCluster = clusterName }
         return answer
     }
 

@@ -16,7 +16,7 @@ package enum AdminRouter {
             let path = RouterPath(path)
             for route in routes {
                 router.on(path, method: route.method) { request, context in
-                    Response(try await respond(to: request, context, by: route, table.leader))
+                    Response(try await respond(to: request, context, by: route, of: table))
                 }
             }
             var allowed = routes.map(\.method).sorted { $0.rawValue < $1.rawValue }
@@ -29,9 +29,12 @@ package enum AdminRouter {
     }
 
     private static func respond(
-        to request: Request, _ context: AdminContext, by route: AdminRoute, _ leader: any LeaderBackend
+        to request: Request, _ context: AdminContext, by route: AdminRoute, of table: AdminRoutes
     ) async throws(AdminError) -> AdminAnswer {
-        let path = request.uri.path
+        let (path, leader) = (request.uri.path, table.leader)
+        if let name = HTTPField.Name(AdminClient.clusterHeader), let wanted = request.headers[name], path.hasPrefix("/v1/") {
+            try table.cluster.clusterAnswer().check(wanted: wanted)
+        }
         guard let parameters = AdminPath(route.path).parameters(in: path) else { throw .notFound }
         guard route.method != .get else {
             var answer = try await route.respond(AdminRequest(parameters: parameters, query: try route.readQuery(request.uri)))

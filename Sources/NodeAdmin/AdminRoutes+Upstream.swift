@@ -8,6 +8,7 @@ package protocol UpstreamBackend: Sendable {
     func switchUpstream(_ change: UpstreamSwitch) async throws(AdminError) -> UpstreamAnswer
     func startUpstream() async throws(AdminError) -> UpstreamAnswer
     func stopUpstream() async throws(AdminError) -> UpstreamAnswer
+    func setAcknowledging(_ change: AcknowledgeChange) async throws(AdminError) -> UpstreamAnswer
     func skipTransactions(_ skip: UpstreamSkip) async throws(AdminError) -> UpstreamAnswer
 }
 
@@ -24,6 +25,9 @@ extension AdminRoutes {
                 "Reads from another server. If its transactions differ from the log's, this needs force.", body: node.switchUpstream),
             .change(.post, "/v1/upstream/start", "Starts reading from the upstream.", node.startUpstream),
             .change(.post, "/v1/upstream/stop", "Stops reading from the upstream.", node.stopUpstream),
+            .change(
+                .put, "/v1/upstream/acknowledge", "Decides whether the cluster acknowledges commits, or only listens.",
+                body: node.setAcknowledging),
             .change(
                 .post, "/v1/upstream/skip", "Continues without transactions that the upstream has purged.", body: node.skipTransactions),
         ]

@@ -8,21 +8,24 @@ import HTTPTypes
 package struct AdminRoutes: Sendable {
     let all: [AdminRoute]
     let leader: any LeaderBackend
+    let cluster: any ClusterBackend
 
     package init(
         leader: any LeaderBackend, status: any StatusBackend, log: any LogBackend, members: any MembersBackend,
         upstream: any UpstreamBackend, servers: any ServersBackend, errant: any ErrantBackend, balancers: any BalancersBackend,
         failover: any FailoverBackend, retention: any RetentionBackend, consumers: any ConsumersBackend, users: any UsersBackend,
         archive: any ArchiveBackend, drill: any DrillBackend, controls: any ControlsBackend, metrics: any MetricsBackend,
-        probes: any ProbesBackend
+        probes: any ProbesBackend, cluster: any ClusterBackend, handover: any HandoverBackend
     ) {
         let groups: [[AdminRoute]] = [
             Self.status(status), Self.log(log), Self.members(members), Self.upstream(upstream), Self.servers(servers), Self.errant(errant),
             Self.balancers(balancers), Self.failover(failover), Self.retention(retention), Self.consumers(consumers), Self.users(users),
             Self.archive(archive), Self.drill(drill), Self.controls(controls), [Self.page, Self.metrics(metrics)], Self.probes(probes),
+            Self.cluster(cluster), Self.handover(handover),
         ]
         all = Self.described(groups.flatMap(\.self))
         self.leader = leader
+        self.cluster = cluster
     }
 
     private static let page = AdminRoute(

@@ -18,6 +18,9 @@ package struct MetricsWriter {
         var text: String
     }
 
+    /// The label `cluster` of all later samples; empty for none.
+    package var cluster: String = ""
+
     private var families: [Family] = []
     private var positions: [String: Int] = [:]
 
@@ -70,10 +73,11 @@ package struct MetricsWriter {
             families.append(Family(kind: kind, text: "# HELP \(name) \(MetricName.escaped(help: help))\n# TYPE \(name) \(kind)\n"))
         }
         assert(families[position].kind == kind, "\(name) is a \(families[position].kind) already")
-        families[position].text += "\(name)\(ending)\(Self.text(labels)) \(value)\n"
+        families[position].text += "\(name)\(ending)\(text(labels)) \(value)\n"
     }
 
-    private static func text(_ labels: KeyValuePairs<String, String>) -> String {
+    private func text(_ own: KeyValuePairs<String, String>) -> String {
+        let labels = (cluster.isEmpty ? [] : [(key: "cluster", value: cluster)]) + own
         guard !labels.isEmpty else { return "" }
         let pairs = labels.map { name, value in
             assert(MetricName.isValid(label: name), "\(name) is not a label name")

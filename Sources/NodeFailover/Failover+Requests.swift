@@ -87,7 +87,7 @@ extension Failover {
     }
 
     /// Runs `body` on a thread of its own, because each question blocks. The target's stopper ends it when the time is over.
-    private func visit<Value: Sendable>(
+    func visit<Value: Sendable>(
         _ server: RegisteredServer, within time: Duration, _ body: @escaping @Sendable (ServerTarget) throws(ServerTaskError) -> Value
     ) async throws(NodeError) -> Value {
         guard var target = target(server) else { throw NodeError("its password cannot be decrypted") }

@@ -29,6 +29,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         /// What ends each task that runs.
         var tasks: [ObjectIdentifier: Stopper] = [:]
         var endedTasks: [EndedTask] = []
+        /// See ``FailoverDecision/View/requested``; a name is here once for each request.
+        var requested: [String] = []
     }
 
     private struct EndedTask {
@@ -191,6 +193,25 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         return target
     }
 
+    /// Nil if the cluster has no login for its servers yet, or knows no node's address.
+    func nodeLogin() -> NodeLogin? {
+        let settings = committed.snapshot.state.settings
+        guard let password = sealer.serverLogin(settings), let sources = cluster?().sources, !sources.serving.isEmpty else { return nil }
+        // Each server that is added begins at the next node.
+        let first = settings.failover.servers.count % sources.serving.count
+        let nodes = sources.serving[first...] + sources.serving[..<first] + sources.lost.sorted { "\($0)" < "\($1)" }
+        return NodeLogin(nodes: nodes.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, password: SecretBytes(password.utf8))
+    }
+
+    /// Notes that a person's request begins or ends to change a server.
+    func noteRequest(at name: String, isRunning: Bool) {
+        monitor.locked {
+            if isRunning { return shared.requested.append(name) }
+            if let index = shared.requested.firstIndex(of: name) { shared.requested.remove(at: index) }
+        }
+        watch.ask(name)
+    }
+
     // MARK: - The thread
 
     private func run() {
@@ -251,7 +272,11 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .perform(let task, let name):
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
-            target.isCurrent = confirmation(term: term, epoch: epoch)
+            let isCurrent = confirmation(term: term, epoch: epoch)
+            // A late task must not set again what was taken back.
+            let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
+            target.isCurrent = { isCurrent() && (task == .endEarlierTask || !isLeaving()) }
+            target.login = nodeLogin()
             begin(task, at: target, term: term)
             return true
         }
@@ -297,6 +322,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         view.isPulling = upstream.status.state == .running
         view.address = address
+        view.requested = Set(monitor.locked { shared.requested })
         view.featureLevel = state.settings.featureLevel
         view.now = UnixTime.now.seconds
         return view

@@ -18,16 +18,18 @@ extension AdminRoutes {
         observer: ClusterObserver, proposer: SettingsProposer, purger: Purger, logger: Logger
     ) -> AdminRoutes {
         let (identity, committed) = (log.recovered.identity, consensus.committed)
+        let logAPI = LogAPI(log: log, consensus: consensus, mysql: mysql, archiveOpener: archiveOpener)
+        let servers = ServersAPI(
+            sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer,
+            log: logAPI, logger: logger)
         return AdminRoutes(
             leader: ChangeForwarder(identity: identity, consensus: consensus, peers: peers, observer: observer),
             status: status,
-            log: LogAPI(log: log, consensus: consensus, mysql: mysql, archiveOpener: archiveOpener),
+            log: logAPI,
             members: MembersAPI(identity: identity, consensus: consensus, peers: peers, observer: observer, logger: logger),
             upstream: UpstreamAPI(
                 sealer: sealer, consensus: consensus, upstream: upstream, observer: observer, proposer: proposer, logger: logger),
-            servers: ServersAPI(
-                sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer,
-                logger: logger),
+            servers: servers,
             errant: ErrantAPI(committed: committed, failover: failover, observer: observer, proposer: proposer, logger: logger),
             balancers: BalancersAPI(failover: failover, observer: observer),
             failover: FailoverAPI(committed: committed, failover: failover, observer: observer, proposer: proposer),
@@ -39,6 +41,6 @@ extension AdminRoutes {
             drill: DrillAPI(committed: committed, observer: observer, proposer: proposer),
             controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer),
             metrics: metrics,
-            probes: probes)
+            probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers)
     }
 }

@@ -87,7 +87,8 @@ package struct ClusterObserver: Sendable {
     package func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
         ServerOverview(
             view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(committed.snapshot.state.serverUUID)",
-            loginFailures: failover.watch.loginFailures, history: committed.snapshot.state.settings.history)
+            loginFailures: failover.watch.loginFailures, history: committed.snapshot.state.settings.history,
+            hasServerLogin: !committed.snapshot.state.settings.sealedServerLogin.isEmpty)
     }
 
     /// Nil if the cluster has no archive.
@@ -322,6 +323,7 @@ extension UpstreamStatusAnswer {
             lagSeconds: isRunning ? status.lagSeconds(at: now, time: time) : nil)
         serverID = settings.reportedFacts["server_id"].flatMap { UInt32($0) }
         serverUUID = settings.reportedFacts["server_uuid"]
+        listens = settings.acknowledging == .off ? true : nil
     }
 }
 

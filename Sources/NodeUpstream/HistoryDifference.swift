@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 
 /// How the transactions of a server differ from the log's, if that server is to take the place of the one in use.
 ///
@@ -29,16 +30,5 @@ package struct HistoryDifference: Hashable, Sendable {
         // Transactions that were committed at the source, or at a server that it replicates from, are not extra: the new server may only have got
         // them first.
         for serverUUID in [source.serverUUID] + (source.sources ?? [:]).keys { extra.subtract(extra.committed(at: serverUUID)) }
-    }
-}
-
-extension GTIDSet {
-    /// The transactions that were first committed at a server, by its `server_uuid`.
-    package func committed(at serverUUID: String) -> GTIDSet {
-        var result = GTIDSet()
-        for entry in entries where entry.source.description == serverUUID {
-            for range in entry.ranges { result.insert(source: entry.source, tag: entry.tag, range: range) }
-        }
-        return result
     }
 }

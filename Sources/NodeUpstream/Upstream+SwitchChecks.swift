@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import LogStore
 import Logging
+import MySQLClient
 import MySQLWire
 import NIOCore
 import NodeConsensus

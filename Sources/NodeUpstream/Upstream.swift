@@ -363,6 +363,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             connection?.contact = contact.value
             connection?.semiSync = preparation.facts.semiSync
             connection?.isTrusted = hasSameHistory
+            // This entry comes before the first event, so that no later leader decides again.
+            if preparation.facts.hasOtherReplicas { remember { if $0.acknowledging == .undecided { $0.acknowledging = .off } } }
             compareServerInUse(preparation, at: target)
         }
         handler.onBytes = { [self] in pump() }
@@ -507,12 +509,16 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// What a connection must know of the log and the cluster.
     func ours(_ state: LogState) -> UpstreamPreparation.Ours {
-        UpstreamPreparation.Ours(
+        let settings = state.settings
+        // If the cluster decided at each connection, it would acknowledge exactly while the user's replica is cut off.
+        let mayDecide = state.epoch == 0 && settings.failover.primary == nil && settings.featureLevel >= .six
+        let stored = settings.upstream.acknowledging
+        return UpstreamPreparation.Ours(
             executed: state.executed, isFirstContact: state.epoch == 0, startSet: options.startSet, serverID: state.serverID,
             serverUUID: state.serverUUID, heartbeatNanoseconds: UInt64(options.heartbeat.nanoseconds), address: options.address,
-            followers: followers(), blocks: settings.blocks + blocks,
-            undone: state.settings.failover.undone, acceptedLoss: settings.acceptedLoss,
-            isArchivePaused: state.settings.archive?.pause != nil
+            followers: followers(), blocks: self.settings.blocks + blocks,
+            undone: settings.failover.undone, acceptedLoss: self.settings.acceptedLoss, isArchivePaused: settings.archive?.pause != nil,
+            acknowledging: stored == .undecided && !mayDecide ? .on : stored
         )
     }
 }

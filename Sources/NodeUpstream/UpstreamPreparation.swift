@@ -34,6 +34,8 @@ package struct UpstreamPreparation {
         var acceptedLoss = GTIDSet()
         /// Whether another cluster has written the archive, which may therefore reach further than the log.
         var isArchivePaused = false
+        /// `undecided` only as long as the first contact may decide it.
+        var acknowledging = UpstreamSettings.Acknowledging.on
     }
 
     /// What the connection is for.
@@ -65,6 +67,8 @@ package struct UpstreamPreparation {
         package var sources: [String: Bool]?
         /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/probe`` asks for it.
         var stuckCommits: UInt64 = 0
+        /// Whether the first contact has found other semi-synchronous replicas. ``semiSync`` is nil then, as for any cluster that only listens.
+        var hasOtherReplicas = false
 
         package init() {}
     }
@@ -90,7 +94,7 @@ package struct UpstreamPreparation {
         self.purpose = purpose
         if let known {
             facts.variables = known.variables
-            facts.semiSync = known.semiSync
+            facts.semiSync = ours.acknowledging == .off ? nil : known.semiSync
             wasStandby = true
         }
         // Without a heartbeat period some servers send a heartbeat for each event that they skip.
@@ -171,9 +175,14 @@ package struct UpstreamPreparation {
         repeat { step = Step(rawValue: step.rawValue + 1) ?? .done } while isUnneeded(step)
     }
 
+    /// Whether this connection decides if the cluster only listens. The nodes of another cluster wait for no replica.
+    private var isDeciding: Bool {
+        purpose == .dump && ours.acknowledging == .undecided && facts.semiSync != nil && !facts.version.contains("kingbus")
+    }
+
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
-        if step == .waits { return purpose != .probe || facts.semiSync?.isEnabled != true }
+        if step == .waits { return !isDeciding && (purpose != .probe || facts.semiSync?.isEnabled != true) }
         return switch purpose {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
         case .standby: [.heartbeat, .checksum, .semiSync].contains(step)
@@ -207,7 +216,7 @@ package struct UpstreamPreparation {
                 return UpstreamVariables.Variable(name: name, value: value)
             }
             facts.variables = UpstreamVariables(variables)
-            facts.semiSync = SemiSyncSettings(variables)
+            facts.semiSync = ours.acknowledging == .off ? nil : SemiSyncSettings(variables)
         case .waits: receiveWaits(result)
         case .owned:
             do throws(CodecError) { facts.owned = try GTIDSet(parsingOwned: result?.text(row: 0, column: 0) ?? "") } catch {
@@ -241,6 +250,7 @@ package struct UpstreamPreparation {
             return row.flatMap { result.text(row: $0, column: 1) }.flatMap { UInt64($0) } ?? 0
         }
         facts.stuckCommits = count("clients") < semiSync.awaitedReplicas ? count("wait_sessions") : 0
+        if isDeciding, count("clients") > 0 { (facts.hasOtherReplicas, facts.semiSync) = (true, nil) }
     }
 
     /// Decides whether Kingbus can pull from the server. This comes last, so that the server's sets are known in any case.

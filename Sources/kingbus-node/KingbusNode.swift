@@ -25,7 +25,10 @@ struct KingbusNode: AsyncParsableCommand {
                   --upstream-password-file up.txt --mysql-listen 0.0.0.0:3307 \\
                   --replica-user repl --replica-password-file down.txt
 
-              The first of three nodes. The others need the same secret file:
+              One of three nodes, with the files that kingbus-ctl init has made:
+                sudo kingbus-node install kb1.bundle
+
+              The first of three nodes, by hand. All need the same secret file:
                 (umask 077; openssl rand -hex 32 > secret)
                 kingbus-node --name n1 --secret-file secret --peer-listen 0.0.0.0:7707 \\
                   --initial-cluster n1=kb1:7707,n2=kb2:7707,n3=kb3:7707 \\
@@ -47,7 +50,7 @@ struct KingbusNode: AsyncParsableCommand {
               0 stopped by a signal, 1 cannot start or continue, 64 wrong options, 65 the data directory cannot be used, \
             77 --join was refused because of the token
             """,
-        version: kingbusVersion
+        version: kingbusVersion, subcommands: [InstallCommand.self]
     )
 
     @Option(help: "A YAML file with these options (data-dir for --data-dir).", completion: .file(extensions: ["yaml", "yml"]))
@@ -56,6 +59,8 @@ struct KingbusNode: AsyncParsableCommand {
     var checkConfig = false
     @Option(help: "This node's name in the cluster (default: the host name).")
     var name: String?
+    @Option(help: "The name of a new cluster. Later, use kingbus-ctl apply.")
+    var clusterName: String?
     @Option(help: "The folder for the log and all other data (default: ./kingbus-data).", completion: .directory)
     var dataDir: String?
     @Option(help: "Address for the other nodes (default: 127.0.0.1:7707).")

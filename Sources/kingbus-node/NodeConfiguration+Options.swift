@@ -40,6 +40,10 @@ extension NodeConfiguration {
 
         name = options.name ?? Self.hostName
         guard !name.isEmpty, name.utf8.count <= 255 else { throw NodeError("--name must have 1 to 255 bytes", exitCode: 64) }
+        clusterName = options.clusterName
+        guard clusterName.map(ClusterSettings.isName) != false else {
+            throw NodeError("--cluster-name must have \(ClusterSettings.nameRule)", exitCode: 64)
+        }
         dataDirectory = options.dataDir ?? "./kingbus-data"
         guard !dataDirectory.isEmpty else { throw NodeError("--data-dir is empty; name a folder, or leave the option out", exitCode: 64) }
         initialCluster = try options.initialCluster.map(InitialCluster.init(parsing:))

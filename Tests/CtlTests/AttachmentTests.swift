@@ -36,6 +36,15 @@ import Testing
         return nil
     }
 
+    @Test("the primary of another replica set gets no advice that destroys")
+    func otherPrimary() throws {
+        var server = try replica("\(Self.own):1-5")
+        server.replicas = ["another"]
+        let error = #expect(throws: ClusterError.self) { try Attachment(replica: server, status: try status()).check() }
+        #expect(error?.message.hasSuffix("primary of another replica set: 1 replica reads from it") == true)
+        #expect(error?.hint == "check the address, and the cluster")
+    }
+
     @Test("a server with a part of the log's transactions is served, unless what it lacks is purged")
     func sets() throws {
         #expect(try refusal(replica()) == nil)

@@ -29,8 +29,13 @@ import Yams
         #expect(sources.value("name") == "n1" && sources.value("log-format") == "json")
     }
 
-    @Test func `the service starts the program with options that exist`() throws {
-        let commands = try read("packaging/kingbus.service").matches(of: /(?m)^Exec\w+=\/usr\/bin\/kingbus-node (.*)$/)
+    @Test func `both services have the same limits and the same sandbox`() throws {
+        let rests = try ["kingbus", "kingbus@"].map { try read("packaging/\($0).service").split(separator: "TimeoutStopSec").last }
+        #expect(rests[0] == rests[1] && rests[0]?.contains("ProtectSystem") == true)
+    }
+
+    @Test(arguments: ["kingbus", "kingbus@"]) func `the service starts the program with options that exist`(unit: String) throws {
+        let commands = try read("packaging/\(unit).service").matches(of: /(?m)^Exec\w+=\/usr\/bin\/kingbus-node (.*)$/)
         #expect(commands.count == 2)
         for command in commands { _ = try KingbusNode.parseAsRoot(command.1.split(separator: " ").map(String.init)) }
     }

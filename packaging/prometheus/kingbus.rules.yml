@@ -1,7 +1,7 @@
 # Alert rules for Prometheus. docs/monitoring.md has a section for each.
 #
-# They expect the scrape job `kingbus`, with all nodes of one cluster as its targets. For several clusters, use a job for each, and change
-# job="kingbus" to job=~"one|two".
+# They expect the scrape job `kingbus`, with all nodes as its targets. Clusters with names can share that job: their metrics have the label
+# `cluster`. A cluster without a name needs a job of its own; then change job="kingbus" to job=~"one|two".
 groups:
   - name: kingbus
     rules:
@@ -14,73 +14,101 @@ groups:
           runbook: docs/monitoring.md#kingbusnodedown
 
       - alert: KingbusNoLeader
-        # The second part counts if no node answers at all.
-        expr: max by (job) (kingbus_leader or 0 * up{job="kingbus"}) == 0
+        # The other parts count if no node of a cluster answers. `up` does not have the label `cluster`.
+        expr: >-
+          max by (job, cluster) (kingbus_leader) == 0
+          or (max by (job, cluster) (0 * max_over_time(kingbus_leader{cluster!=""}[1d]) and on (job, instance) up == 0)
+          unless on (job, cluster) kingbus_leader)
+          or (max by (job) (up{job="kingbus"}) == 0 unless on (job) max_over_time(kingbus_leader{cluster!=""}[1d]))
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "No node leads, and nothing is stored."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No node leads, and nothing is stored."
           runbook: docs/monitoring.md#kingbusnoleader
 
       - alert: KingbusNotReading
-        expr: max by (job) (kingbus_upstream_running) == 0
+        expr: max by (job, cluster) (kingbus_upstream_running) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Kingbus does not read from the primary."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Kingbus does not read from the primary."
           runbook: docs/monitoring.md#kingbusnotreading
 
+      - alert: KingbusCannotWrite
+        expr: max by (job, cluster, code) (kingbus_alerts{code=~"no_primary|primary_gone|primary_closed|primary_stuck"}) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Clients cannot write: {{ $labels.code }}."
+          runbook: docs/monitoring.md#kingbuscannotwrite
+
+      - alert: KingbusCommitsAtRisk
+        expr: max by (job, cluster, code) (kingbus_alerts{code=~"primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Commits can be lost: {{ $labels.code }}."
+          runbook: docs/monitoring.md#kingbuscommitsatrisk
+
+      - alert: KingbusPrimaryReplaced
+        expr: max by (job, cluster) (kingbus_primary_epoch) > max by (job, cluster) (kingbus_primary_epoch offset 15m)
+        labels: { severity: info }
+        annotations:
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The MySQL primary was replaced."
+          runbook: docs/monitoring.md#kingbusprimaryreplaced
+
       - alert: KingbusBehindPrimary
-        expr: max by (job) (kingbus_upstream_lag_seconds) > 30
+        expr: max by (job, cluster) (kingbus_upstream_lag_seconds) > 30
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Kingbus is {{ $value | humanizeDuration }} behind the primary."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Kingbus is {{ $value | humanizeDuration }} behind the primary."
           runbook: docs/monitoring.md#kingbusbehindprimary
 
       - alert: KingbusReplicaBehind
-        expr: max by (job, user, server_uuid) (kingbus_replica_lag_seconds) > 60
+        expr: max by (job, cluster, user, server_uuid) (kingbus_replica_lag_seconds) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is {{ $value | humanizeDuration }} behind."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is {{ $value | humanizeDuration }} behind."
           runbook: docs/monitoring.md#kingbusreplicabehind
 
       - alert: KingbusReplicaGone
-        # A node that was started again does not remember the replicas that it had.
+        # A node that was started again does not remember the replicas that it had. Registered servers have alerts of their own, and the
+        # primary is not meant to be connected.
         expr: >-
-          count by (job, user, server_uuid) (max_over_time(kingbus_replica_connections{server_uuid!=""}[1d]) > 0)
-          unless sum by (job, user, server_uuid) (kingbus_replica_connections) > 0
+          count by (job, cluster, user, server_uuid) (max_over_time(kingbus_replica_connections{server_uuid!=""}[1d]) > 0)
+          unless on (job, server_uuid) (kingbus_replica_connections > 0 or max_over_time(kingbus_server_info[1d]))
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is not connected to any node."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is not connected to any node."
           runbook: docs/monitoring.md#kingbusreplicagone
 
       - alert: KingbusConsumerBehind
-        expr: max by (job, consumer) (kingbus_consumer_held_bytes / kingbus_consumer_hold_bytes) > 0.8
+        expr: max by (job, cluster, consumer) (kingbus_consumer_held_bytes / kingbus_consumer_hold_bytes) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The log that {{ $labels.consumer }} needs may soon be purged."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The log that {{ $labels.consumer }} needs may soon be purged."
           runbook: docs/monitoring.md#kingbusconsumerbehind
 
       - alert: KingbusArchiveBehind
         # The nodes' own alert allows for a long --interval.
-        expr: max by (job) (kingbus_archive_lag_seconds) > 0 and on (job) kingbus_alerts{code=~"archive_behind|archive_paused"} > 0
+        expr: max by (job, cluster) (kingbus_archive_lag_seconds) > 0 and on (job, cluster) kingbus_alerts{code=~"archive_behind|archive_paused"} > 0
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge their logs."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge their logs."
           runbook: docs/monitoring.md#kingbusarchivebehind
 
       - alert: KingbusNotRecoverable
         # A cluster without any drill does not have this metric.
-        expr: max by (job) (kingbus_drill_recoverable) == 0
+        expr: max by (job, cluster) (kingbus_drill_recoverable) == 0
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "No backup is known from which the data could be recovered to now."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No backup is known from which the data could be recovered to now."
           runbook: docs/monitoring.md#kingbusnotrecoverable
 
       - alert: KingbusDiskFillsUp
@@ -94,7 +122,7 @@ groups:
           runbook: docs/monitoring.md#kingbusdiskfillsup
 
       - alert: KingbusSlowDisk
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kingbus_fsync_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (job, cluster, instance, le) (rate(kingbus_fsync_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -102,18 +130,18 @@ groups:
           runbook: docs/monitoring.md#kingbusslowdisk
 
       - alert: KingbusSlowCommits
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(kingbus_commit_seconds_bucket[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (job, cluster, le) (rate(kingbus_commit_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "A majority of the nodes needs up to {{ $value | humanizeDuration }} to store events."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}A majority of the nodes needs up to {{ $value | humanizeDuration }} to store events."
           runbook: docs/monitoring.md#kingbusslowcommits
 
       - alert: KingbusLeaderChanges
-        expr: round(max by (job) (increase(kingbus_leader_changes_total[1h]))) > 4
+        expr: round(max by (job, cluster) (increase(kingbus_leader_changes_total[1h]))) > 4
         labels: { severity: warning }
         annotations:
-          summary: "The leader has changed {{ $value | humanize }} times in an hour."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The leader has changed {{ $value | humanize }} times in an hour."
           runbook: docs/monitoring.md#kingbusleaderchanges
 
       - alert: KingbusLimitReached
@@ -128,7 +156,7 @@ groups:
         # The nodes warn later about certificates that only live for days.
         expr: >-
           kingbus_certificate_expiry_timestamp_seconds - time() < 21 * 86400
-          and on (job) kingbus_alerts{code="certificate_expires"} > 0
+          and on (job, cluster) kingbus_alerts{code="certificate_expires"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -138,17 +166,19 @@ groups:
           runbook: docs/monitoring.md#kingbuscertificateexpires
 
       - alert: KingbusMixedReleases
-        expr: count by (job) (count by (job, version) (kingbus_build_info)) > 1
+        expr: count by (job, cluster) (count by (job, cluster, version) (kingbus_build_info)) > 1
         for: 1d
         labels: { severity: info }
         annotations:
-          summary: "The nodes run different releases."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The nodes run different releases."
           runbook: docs/monitoring.md#kingbusmixedreleases
 
       - alert: KingbusNeedsAttention
-        expr: max by (job, code) (kingbus_alerts) > 0
+        expr: >-
+          max by (job, cluster, code) (kingbus_alerts{
+          code!~"no_primary|primary_gone|primary_closed|primary_stuck|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Kingbus reports {{ $labels.code }}."
+          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Kingbus reports {{ $labels.code }}."
           runbook: docs/monitoring.md#kingbusneedsattention

@@ -96,6 +96,8 @@ package struct ServerStatus: APIObject {
     package var isCandidate: Bool?
     @Field("Why the server would be the next primary, or why not. Null for the primary.")
     package var choice: String?
+    @Field("The URL with which it is registered, without the password.", .newer)
+    package var url: String?
 
     package init() {}
 

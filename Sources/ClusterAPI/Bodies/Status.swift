@@ -9,6 +9,8 @@ package struct StatusAnswer: APIObject {
     package var featureLevel: UInt64?
     @Field("The cluster's UUID. Null until the cluster exists.")
     package var clusterID: String?
+    @Field("Only if the cluster has a name: that name.", .occasional)
+    package var clusterName: String?
     @Field("The name of the node that answers.")
     package var node: String
     @Field("The name of the leader. Null if none is known.")

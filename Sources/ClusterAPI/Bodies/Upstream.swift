@@ -64,6 +64,8 @@ package struct UpstreamStatusAnswer: APIObject {
     package var serverID: UInt32?
     @Field("The server_uuid of that server. Absent if it is not known.", .newer)
     package var serverUUID: String?
+    @Field("Only if the cluster acknowledges no commits, because it only listens: true.", .occasional)
+    package var listens: Bool?
 
     package init() {}
 
@@ -106,6 +108,16 @@ package struct UpstreamChange: RequestParameters, CustomStringConvertible {
 
     /// Without the password, and without the URLs, which may contain one.
     package var description: String { "UpstreamChange(\(urls.count) urls, version \(version.map { "\($0.value)" } ?? "any"))" }
+}
+
+/// The body of `PUT /v1/upstream/acknowledge`.
+package struct AcknowledgeChange: RequestParameters {
+    @Field("Whether the cluster acknowledges the commits of a semi-synchronous upstream. If not, it only listens.")
+    package var enabled: Bool
+
+    package init() {}
+
+    package init(enabled: Bool) { self.enabled = enabled }
 }
 
 /// The body of `POST /v1/upstream/skip`.

@@ -65,6 +65,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case serverLogin = "server_login"
     case serverUnknown = "server_unknown"
     case serverOther = "server_other"
+    case serverLeaving = "server_leaving"
     case replicaServerID = "replica_server_id"
 
     // MARK: The upstream

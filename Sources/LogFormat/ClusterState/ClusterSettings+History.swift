@@ -52,7 +52,14 @@ extension ClusterSettings {
     package func events(since old: ClusterSettings) -> [HistoryEvent] {
         failover.serverEvents(since: old.failover) + failover.primaryEvents(since: old.failover)
             + failover.controlEvents(since: old.failover)
-            + upstream.events(since: old.upstream, isPrimary: failover.primary != nil)
+            + upstream.events(since: old.upstream, isPrimary: failover.primary != nil) + otherEvents(since: old)
+    }
+
+    private func otherEvents(since old: ClusterSettings) -> [HistoryEvent] {
+        var messages: [String] = []
+        if name != old.name { messages.append("the cluster's name is \(name)") }
+        if archive?.url != old.archive?.url { messages.append(archive.map { "the archive is \($0.url)" } ?? "the archive is off") }
+        return messages.map { HistoryEvent(.settings, $0) }
     }
 }
 
@@ -69,7 +76,9 @@ extension FailoverSettings {
             let message = "the change was given up, and \(name) stays the primary"
             return [HistoryEvent(.failed, message, subject: name, from: name, to: last.target, cause: .request)]
         case (.open, .closed), (.leaving, .closed):
-            let message = "\(name) is closed: \(step.cause.text)"
+            // Its clients have waited that much longer than the change takes.
+            let silence = step.cause == .silence ? ", for at least \(policy.detectSeconds) s" : ""
+            let message = "\(name) is closed: \(step.cause.text)\(silence)"
             return [HistoryEvent(.closed, message, subject: name, from: name, to: step.target, cause: step.cause)]
         case (.chosen, .open):
             let message = name == step.former ? "\(name) is the primary again" : "\(name) is the primary instead of \(step.former)"
@@ -89,6 +98,8 @@ extension FailoverSettings {
                 continue
             }
             if last.summary != server.summary { add(.server, "is changed: \(server.summary)") }
+            if last.serverUUID != server.serverUUID { add(.server, "is replaced with the server \(server.serverUUID)") }
+            if last.isLeaving != server.isLeaving { add(.server, server.isLeaving ? "is being given back" : "stays") }
             guard last.standing != server.standing else { continue }
             switch server.standing {
             case .held: add(.held, "waits for a person: \(server.reason)")
@@ -127,6 +138,9 @@ extension UpstreamSettings {
             .map { "a server of the upstream is barred: \($0.message)" }
         if case let lost = acceptedLoss.subtracting(old.acceptedLoss), !lost.isEmpty {
             messages.append("the upstream may lack these transactions from now on: \(lost)")
+        }
+        if (acknowledging == .off) != (old.acknowledging == .off) {
+            messages.append(acknowledging == .off ? "the cluster only listens" : "the cluster acknowledges commits")
         }
         if !isPrimary {
             if urls != old.urls {

@@ -17,10 +17,27 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Nil if the log is not archived.
     package var archive: ArchiveSettings?
     package var drill: DrillRecord = DrillRecord()
+    /// What people call the cluster; empty if it has no name. See ``isName(_:)``.
+    package var name: String = ""
+    /// The password with which registered servers log in at the nodes as ``serverUser``, sealed; empty until one is needed.
+    package var sealedServerLogin: [UInt8] = []
+    /// The oldest first.
+    package var formerSettings: [FormerSettings] = []
     /// A fixed text, sealed with the key of the secret file. A node uses it to check that it has the same key. Empty without secrets.
     public var keyCheck: [UInt8]
     /// Which fields and entry kinds the log may have; see ``checkLevel(_:)``.
     public var featureLevel = FeatureLevel.one
+
+    /// The user that registered servers log in as at the nodes. It is not among ``users``, so nodes without users go on accepting everyone.
+    package static let serverUser: String = "kingbus.servers"
+
+    /// Describes ``isName(_:)`` in a message.
+    package static let nameRule: String = "1 to 64 characters: letters, digits, - and _; the first one must be a letter or a digit"
+
+    /// Whether a text may be the name of a cluster. It becomes a part of paths, and of the name of a systemd unit.
+    package static func isName(_ text: String) -> Bool {
+        RegisteredServer.isName(text) && !text.contains(".") && text.first.map { $0.isLetter || $0.isNumber } == true
+    }
 
     /// A user of the MySQL port.
     public struct User: Hashable, Sendable {
@@ -92,7 +109,7 @@ extension ClusterSettings {
 
     /// All encrypted passwords. Every new one belongs here and in ``replaceSealed(_:)``. Otherwise it is lost when the secret changes.
     ///
-    /// The secrets of the archive are not among them, because a new case of ``PasswordOwner`` would break programs that use the library.
+    /// The secrets of the archive and ``sealedServerLogin`` are not among them, because a new case of ``PasswordOwner`` would break programs that use the library.
     public var sealedPasswords: [(owner: PasswordOwner, sealed: [UInt8])] {
         var passwords: [(owner: PasswordOwner, sealed: [UInt8])] = []
         if !upstream.sealedPassword.isEmpty { passwords.append((.upstream, upstream.sealedPassword)) }
@@ -112,6 +129,7 @@ extension ClusterSettings {
     public mutating func replaceSealed(_ renewed: [[UInt8]: [UInt8]]) {
         func replace(_ sealed: inout [UInt8]) { sealed = renewed[sealed] ?? sealed }
         replace(&keyCheck)
+        replace(&sealedServerLogin)
         replace(&upstream.sealedPassword)
         for index in users.indices {
             replace(&users[index].sealedVerifier)
@@ -144,6 +162,23 @@ public struct UpstreamSettings: Hashable, Sendable {
     public var factsEpoch: UInt64 = 0
     /// Servers that are not used until the upstream is set or started again.
     public var blocks: [UpstreamBlock] = []
+    package var acknowledging: Acknowledging = .undecided
+
+    /// Whether the cluster is a semi-synchronous replica of the upstream.
+    package enum Acknowledging: UInt64, Hashable, Sendable {
+        /// It is, unless the upstream has other semi-synchronous replicas at the first contact.
+        case undecided = 0
+        case on = 1
+        /// It only listens. Its ACK would take away the protection that the other replicas give.
+        case off = 2
+    }
+
+    /// Changes ``acknowledging``. The leader then connects again, because a server asks a replica about it only before the dump.
+    package mutating func setAcknowledging(_ new: Acknowledging) {
+        guard acknowledging != new else { return }
+        acknowledging = new
+        version += 1
+    }
 
     public init() {}
 

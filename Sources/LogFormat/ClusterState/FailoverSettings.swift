@@ -1,4 +1,5 @@
 import Common
+import MySQLWire
 
 /// The MySQL servers among which Kingbus chooses the primary, and how far its last change has come.
 ///
@@ -95,6 +96,8 @@ public struct RegisteredServer: Hashable, Sendable {
     public var priority: UInt64
     /// Where it runs, such as a data centre; empty if that is not known. Servers in the zone of the last primary are preferred.
     package var zone = ""
+    /// Whether Kingbus is giving it back. It is then neither changed nor chosen. Registering it again ends that.
+    package internal(set) var isLeaving: Bool = false
     public internal(set) var standing = Standing.member
     /// Transactions that only it had, and that are undone. Their GTIDs are given to empty transactions before it replicates again. If it is
     /// ``Standing/left``, these are the transactions that may be cut from its binary log before it starts.
@@ -107,6 +110,9 @@ public struct RegisteredServer: Hashable, Sendable {
     /// If it is ``Standing/undoing``: the transactions that may be undone; nil if release 0.4.0 has written the step. They are stored as text in
     /// ``reason``, which that release reads and ignores.
     package var undoing: GTIDSet? { standing == .undoing && !reason.isEmpty ? try? GTIDSet(parsing: reason) : nil }
+
+    /// `host:port`.
+    package var address: String { (try? MySQLURL(parsing: url)).map { HostPort(host: $0.host, port: $0.port).description } ?? "" }
 
     public static let defaultPriority: UInt64 = 100
 
@@ -195,12 +201,24 @@ extension ClusterSettings {
         if failover.openPrimary?.name == server.name { pullFromPrimary() }
     }
 
+    /// Notes that Kingbus begins to give a server back, or has given that up.
+    ///
+    /// - Returns: false if it is the primary or about to become it, and there are others.
+    package mutating func setLeaving(_ isLeaving: Bool, of name: String) -> Bool {
+        guard failover[name] != nil, !isLeaving || mayUnregister(name) else { return false }
+        failover.update(name) { $0.isLeaving = isLeaving }
+        return true
+    }
+
+    private func mayUnregister(_ name: String) -> Bool {
+        failover.servers.count == 1 || failover.primary?.server != name || failover.primary?.step == .closed
+    }
+
     /// Removes a server. The last one can be removed although it is the primary: the upstream then stays as it is.
     ///
     /// - Returns: false if it is the primary or about to become it, and there are others.
     public mutating func unregister(_ name: String) -> Bool {
-        let isLast = failover.servers.count == 1
-        guard isLast || failover.primary?.server != name || failover.primary?.step == .closed else { return false }
+        guard mayUnregister(name) else { return false }
         failover.servers.removeAll { $0.name == name }
         failover.endMaintenance { $0.server == name }
         guard failover.servers.isEmpty else { return true }
@@ -309,6 +327,7 @@ extension ClusterSettings {
 
     private mutating func pullFromPrimary() {
         guard let server = failover.openPrimary else { return }
+        if upstream.acknowledging == .off { upstream.setAcknowledging(.on) }
         let isSame = upstream.urls == [server.url] && upstream.sealedPassword == server.sealedPassword && upstream.isStarted
         guard !isSame else { return }
         upstream.urls = [server.url]
@@ -325,6 +344,7 @@ extension RegisteredServer {
     private enum Tag {
         static let name: UInt16 = 1, url: UInt16 = 2, password: UInt16 = 3, serverUUID: UInt16 = 4
         static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8, zone: UInt16 = 9
+        static let leaving: UInt16 = 10
     }
 
     func encoded() -> [UInt8] {
@@ -339,6 +359,8 @@ extension RegisteredServer {
         writer.field(Tag.reason, reason)
         // Builds of level 4 refuse this field.
         if !zone.isEmpty { writer.field(Tag.zone, zone) }
+        // Builds of level 5 refuse this field.
+        if isLeaving { writer.field(Tag.leaving, true) }
         return writer.bytes
     }
 
@@ -356,6 +378,7 @@ extension RegisteredServer {
             case Tag.surplus: surplus = try GTIDSet(decoding: value)
             case Tag.reason: reason = value.string
             case Tag.zone: zone = value.string
+            case Tag.leaving: isLeaving = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }
         }

@@ -28,7 +28,8 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``PrimaryStep``: the causes 4 and 5.
     case five = 5
     /// ``FailoverPolicy``: whether an automatic failover may cross a zone (field 5). All leaders hold the lock of tasks at servers.
-    /// ``ArchiveSettings``: the fields from 17 on. ``ClusterSettings``: the record of drills (field 25).
+    /// ``ArchiveSettings``: the fields from 17 on. ``ClusterSettings``: the record of drills, the name, whether the cluster only
+    /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
 
     /// The highest level that this build reads and writes.
@@ -120,6 +121,11 @@ extension ClusterSettings {
         Addition("what the archive's check has found", .six) { $0.archive.map { $0.findings != ArchiveFindings() } ?? false },
         Addition("the rate of the archive's check", .six) { $0.archive.map { $0.checkRate != ArchiveSettings.defaultCheckRate } ?? false },
         Addition("the record of a drill", .six) { $0.drill != DrillRecord() },
+        Addition("a name of the cluster", .six) { !$0.name.isEmpty },
+        Addition("a cluster that only listens", .six) { $0.upstream.acknowledging != .undecided },
+        Addition("a login of the registered servers", .six) { !$0.sealedServerLogin.isEmpty },
+        Addition("the record of a server's former settings", .six) { !$0.formerSettings.isEmpty },
+        Addition("giving a server back", .six) { $0.failover.servers.contains(where: \.isLeaving) },
     ]
 
     /// Something is set that some members cannot read.
@@ -128,6 +134,8 @@ extension ClusterSettings {
         public var name: String
         /// The level that it needs.
         public var level: FeatureLevel
+
+        package init(name: String, level: FeatureLevel) { (self.name, self.level) = (name, level) }
 
         public var description: String { "\(name) needs all members to run \(level.release) or newer" }
     }

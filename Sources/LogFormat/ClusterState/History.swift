@@ -83,7 +83,7 @@ package struct HistoryEvent: Hashable, Sendable {
         package static let maintenance = Kind(rawValue: "maintenance")
         /// A server was registered, changed or removed.
         package static let server = Kind(rawValue: "server")
-        /// The settings of failover have changed.
+        /// The settings of failover, the cluster's name or its archive have changed.
         package static let settings = Kind(rawValue: "settings")
         package static let member = Kind(rawValue: "member")
         package static let upstream = Kind(rawValue: "upstream")

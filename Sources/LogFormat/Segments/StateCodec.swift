@@ -68,7 +68,8 @@ extension ClusterSettings {
         static let upstreamVariable: UInt16 = 12, upstreamFactsEpoch: UInt16 = 13, upstreamBlock: UInt16 = 14
         static let registeredServer: UInt16 = 15, primaryStep: UInt16 = 16, automaticFailover: UInt16 = 17, automaticChange: UInt16 = 18
         static let undone: UInt16 = 19, policy: UInt16 = 20, maintenance: UInt16 = 21, scheduledEvents: UInt16 = 22, history: UInt16 = 23
-        static let archive: UInt16 = 24, drill: UInt16 = 25
+        static let archive: UInt16 = 24, drill: UInt16 = 25, name: UInt16 = 26, acknowledging: UInt16 = 27, serverLogin: UInt16 = 28
+        static let formerSettings: UInt16 = 29
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum BlockTag { static let serverUUID: UInt16 = 1, code: UInt16 = 2, message: UInt16 = 3, gtids: UInt16 = 4, hint: UInt16 = 5 }
@@ -137,8 +138,12 @@ extension ClusterSettings {
         if failover.scheduledEvents != ScheduledEvents() { writer.field(Tag.scheduledEvents, failover.scheduledEvents.encoded()) }
         if history != History() { writer.field(Tag.history, history.encoded()) }
         if let archive { writer.field(Tag.archive, archive.encoded()) }
-        // Builds of levels 1 to 5 refuse this field.
+        // Builds of levels 1 to 5 refuse these fields.
         if drill != DrillRecord() { writer.field(Tag.drill, drill.encoded()) }
+        if !name.isEmpty { writer.field(Tag.name, name) }
+        if upstream.acknowledging != .undecided { writer.field(Tag.acknowledging, upstream.acknowledging.rawValue) }
+        if !sealedServerLogin.isEmpty { writer.field(Tag.serverLogin, sealedServerLogin) }
+        for former in formerSettings { writer.field(Tag.formerSettings, former.encoded()) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
     }
@@ -175,6 +180,10 @@ extension ClusterSettings {
             case Tag.history: history = try History(decoding: value)
             case Tag.archive: archive = try ArchiveSettings(decoding: value)
             case Tag.drill: drill = try DrillRecord(decoding: value)
+            case Tag.name: name = value.string
+            case Tag.acknowledging: upstream.acknowledging = try fields.word(value)
+            case Tag.serverLogin: sealedServerLogin = value.array
+            case Tag.formerSettings: formerSettings.append(try FormerSettings(decoding: value))
             default: throw fields.unknownField()
             }
         }

@@ -8,6 +8,8 @@ package struct ReplicationChannel: Hashable, Sendable {
     package var source = HostPort(host: "", port: 0)
     /// Empty before the first connection.
     package var sourceUUID = ""
+    /// Whether it has read from a source since its last `RESET REPLICA`.
+    package var hasPosition: Bool = false
     /// Whether it receives transactions, or tries to.
     package var isReceiving = false
     /// Whether it is connected to the source.
@@ -58,6 +60,7 @@ package struct ReplicationChannel: Hashable, Sendable {
         name = text("Channel_Name")
         source = HostPort(host: text("Source_Host", "Master_Host"), port: UInt16(text("Source_Port", "Master_Port")) ?? 0)
         sourceUUID = text("Source_UUID", "Master_UUID")
+        hasPosition = !text("Source_Log_File", "Master_Log_File").isEmpty
         let receiver = text("Replica_IO_Running", "Slave_IO_Running")
         isReceiving = !receiver.isEmpty && receiver != "No"
         isConnected = receiver == "Yes"

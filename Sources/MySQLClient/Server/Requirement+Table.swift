@@ -226,8 +226,8 @@ extension Requirement {
             meaning: "Without this plugin, commits cannot wait until Kingbus has them.", reads: [semiSyncSwitch]
         ) { facts in
             guard facts[semiSyncSwitch] == nil, facts["version"] != nil else { return [] }
-            let file = facts.release >= ServerVersion(8, 0, 26) ? "semisync_source.so" : "semisync_master.so"
-            return [Finding("semi-sync", "semi-synchronous replication is missing", Remedy(option: .write("plugin_load_add=\(file)")))]
+            let plugin = facts.release >= ServerVersion(8, 0, 26) ? ServerPlugin.semiSync : .oldSemiSync
+            return [Finding("semi-sync", "semi-synchronous replication is missing", Remedy(facts.despiteReadOnly([plugin.installation])))]
         },
         semiSync("timeout", "4294967295", "After this time without an acknowledgement, the server reports commits that only it has."),
         semiSync("wait_no_replica", "ON", "While Kingbus is not connected, the server reports commits that only it has."),

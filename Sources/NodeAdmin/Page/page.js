@@ -43,13 +43,13 @@ function render() {
   if (isStale()) return renderFailure(performance.now() - seen.at);
   if (!status) return;
   $("login").hidden = true;
-  const { members, leader, node, version } = status;
+  const { members, leader, node, version, cluster_name: name } = status;
   const found = findings(status);
   const { primary, servers } = seen.failover, isInMaintenance = maintenanceOf(null);
   const level = !found.length ? isInMaintenance ? "warn" : "good" : found.some(finding => finding.level === "bad") ? "bad" : "warn";
   const answering = members.filter(member => memberState(member)[0] !== "bad").length;
-  mark(level, `${found.length ? `(${found.length}) ` : ""}Kingbus · ${node}`);
-  fill("node", `${node}, ${version}`);
+  mark(level, `${found.length ? `(${found.length}) ` : ""}${name ? `${name} · ` : ""}Kingbus · ${node}`);
+  fill("node", `${name ? `${name}: ` : ""}${node}, ${version}`);
   const isChanging = servers.length > 0 && primary.step !== "open";
   const attention = found.length ? `${plural(found.length, "thing needs", "things need")} attention`
     : isInMaintenance ? "The cluster is in maintenance" : "All is well";

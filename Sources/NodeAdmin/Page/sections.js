@@ -82,7 +82,7 @@ function historySection() {
     const { kind, message, by, seconds, hook_failure: failure } = event, date = new Date(event.time);
     const isRecent = seen.now - timeOf(event) < 86400;
     const day = isRecent ? ago(event.time) : date.toLocaleDateString("en", { day: "numeric", month: "short", year: "numeric" });
-    const details = joined(kind === "promoted" && seconds != null && `the change took ${time(seconds)}`, by && `by ${by}`);
+    const details = joined(kind === "promoted" && seconds != null && `${time(seconds)} after the change began`, by && `by ${by}`);
     return h("li", {}, h("time", { datetime: event.time, title: event.time }, clock(timeOf(event), true), h("small", {}, day)),
       h("div", {}, h("p", { class: levels[kind] }, brief(message)), details ? h("small", {}, details) : null,
         failure ? h("small", { class: "bad" }, `The hook failed: ${brief(failure)}`) : null));

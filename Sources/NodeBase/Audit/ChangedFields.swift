@@ -45,6 +45,8 @@ extension ClusterSettings {
         ]
         if let retainBytes { fields["retain_bytes"] = .text("\(retainBytes)") }
         if let retainAge { fields["retain_age"] = .text("\(retainAge)") }
+        if !name.isEmpty { fields["name"] = .text(name) }
+        if upstream.acknowledging != .undecided { fields["upstream_acknowledge"] = .text("\(upstream.acknowledging)") }
         if !upstream.urls.isEmpty { fields["upstream"] = .text(upstream.urls.joined(separator: " ")) }
         if !upstream.sealedPassword.isEmpty { fields["upstream_password"] = .secret(upstream.sealedPassword) }
         if !upstream.blocks.isEmpty { fields["upstream_blocked"] = .text(upstream.blocks.map(\.serverUUID).joined(separator: " ")) }
@@ -71,6 +73,7 @@ extension ClusterSettings {
         for server in failover.servers {
             fields["server \(server.name)"] = .text(server.summary)
             fields["server \(server.name) password"] = .secret(server.sealedPassword)
+            if server.isLeaving { fields["server \(server.name) leaving"] = .text("true") }
         }
         if let passed = drill.passed { fields["drill_passed"] = .text("\(UnixTime.text(passed.time)) \(passed.backup)") }
         if let failed = drill.failed { fields["drill_failed"] = .text("\(UnixTime.text(failed.time)) \(failed.backup)") }

@@ -40,6 +40,26 @@ extension Sealer {
             }
             accounts[user.name] = account
         }
+        // Without users, every login is accepted.
+        if !accounts.isEmpty, accounts[ClusterSettings.serverUser] == nil, let password = serverLogin(settings) {
+            accounts[ClusterSettings.serverUser] = Account(password: PasswordVerifier(SecretBytes(password.utf8)), oldPassword: nil)
+        }
         return accounts
+    }
+
+    /// The password with which registered servers log in at the nodes; nil if there is none, or it cannot be decrypted.
+    package func serverLogin(_ settings: ClusterSettings) -> String? {
+        (try? open(settings.sealedServerLogin, label: Self.serverLoginLabel)).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Makes that password, unless there is one.
+    package func makeServerLogin(in settings: inout ClusterSettings) throws(NodeError) {
+        guard serverLogin(settings) == nil else { return }
+        settings.sealedServerLogin = try seal(Array(try Self.randomText(bytes: 16).utf8), label: Self.serverLoginLabel)
+    }
+
+    /// Random bytes as hexadecimal digits, two for each byte.
+    package static func randomText(bytes count: Int) throws(NodeError) -> String {
+        try randomBytes(count).map { String(String(Int($0) + 0x100, radix: 16).dropFirst()) }.joined()
     }
 }

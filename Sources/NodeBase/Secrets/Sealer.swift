@@ -13,6 +13,8 @@ package final class Sealer: Sendable {
     package static let serverPasswordLabel = "upstream-password"
     package static let archiveCredentialsLabel = "archive-credentials"
     package static let archiveKeyLabel = "archive-key"
+    /// The label of the password with which registered servers log in at the nodes.
+    static let serverLoginLabel = "server-login"
     private static let checkLabel = "key-check"
     /// The text that is sealed as the key check.
     private static let checkText = Array("kingbus".utf8)
@@ -134,6 +136,7 @@ package final class Sealer: Sendable {
                 let isCopy = owner == .upstream && settings.failover.primary != nil
                 return SealedValue(label: owner.label, sealed: sealed, name: isCopy ? nil : owner.name)
             }
+        if !settings.sealedServerLogin.isEmpty { values.append(SealedValue(label: serverLoginLabel, sealed: settings.sealedServerLogin)) }
         guard let archive = settings.archive else { return values }
         if !archive.sealedCredentials.isEmpty {
             values.append(SealedValue(label: archiveCredentialsLabel, sealed: archive.sealedCredentials, name: "archive credentials"))

@@ -79,6 +79,7 @@ extension FailoverDecision {
     func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         guard server.priority > 0 else { return "its priority is 0" }
         guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
+        guard !server.isLeaving else { return "it is being given back" }
         guard let facts = facts[server.name] else {
             return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }

@@ -12,7 +12,7 @@ extension FailoverDecision {
 
     var next: Action {
         // This ends only a session of Kingbus, so maintenance does not forbid it.
-        if let name = view.unsettled.keys.filter({ view.running[$0] == nil && !view.backingOff.contains($0) }).min() {
+        if let name = view.unsettled.keys.filter(isEarlierTask).min() {
             return .perform(.endEarlierTask, on: name)
         }
         guard let primary = view.settings.primary, primary.step == .open else { return wanted }
@@ -25,6 +25,11 @@ extension FailoverDecision {
             return fenceFormerPrimary ?? finishChange(to: primary, during: maintenance) ?? .wait(for: "the end of the maintenance")
         case let other: return other
         }
+    }
+
+    /// Whether the session with the ``TaskLock`` at a server is to be ended. That of a person's request ends by itself.
+    private func isEarlierTask(at name: String) -> Bool {
+        view.running[name] == nil && !view.backingOff.contains(name) && !view.requested.contains(name)
     }
 
     /// Whether Kingbus may bring back a server, or restore its settings.
@@ -61,9 +66,11 @@ extension FailoverDecision.View {
     /// The maintenance of one server, or that of the cluster if `server` is empty; nil if there is none now.
     package func maintenance(of server: String) -> Maintenance? { settings.maintenance(of: server, at: now) }
 
-    /// Whether a server's own maintenance keeps Kingbus from changing it. A person can still replace such a primary, which makes it read-only.
+    /// Whether Kingbus must not change a server, because it is being given back or has a maintenance of its own. A person can still replace a
+    /// primary that is in maintenance, which makes it read-only.
     func isLeftAlone(_ name: String) -> Bool {
-        maintenance(of: name) != nil && !(settings.primary?.step == .leaving && settings.primary?.server == name)
+        settings[name]?.isLeaving == true
+            || maintenance(of: name) != nil && !(settings.primary?.step == .leaving && settings.primary?.server == name)
     }
 
     /// The value of ``Maintenance/epoch`` for a maintenance that begins now.

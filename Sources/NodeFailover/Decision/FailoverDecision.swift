@@ -49,6 +49,8 @@ package struct FailoverDecision {
         /// The answers that are not in ``facts`` because a session that is not a running task holds the ``TaskLock`` there. They can show a danger,
         /// but never prove that something is safe.
         var unsettled: [String: ObservedServer] = [:]
+        /// The servers that this leader changes for a person's request now. Its session holds the ``TaskLock`` there.
+        var requested: Set<String> = []
         /// The replicas whose source could not be changed. Kingbus may have left their receiver stopped.
         var unmoved: Set<String> = []
         /// The servers that answer, but at which a new login fails. Every task needs one.
@@ -238,7 +240,9 @@ package struct FailoverDecision {
         guard !view.restored.contains(name) else { return nil }
         // Without a connection, commits would wait for an ACK that nobody sends.
         if view.isPulling, !facts.waitsForACK || !facts.wrongSemiSyncSettings.isEmpty { return .perform(.restoreWaiting, on: name) }
-        return facts.startsClosed ? nil : .perform(.restorePrimary, on: name)
+        guard facts.startsClosed else { return .perform(.restorePrimary, on: name) }
+        let looksBroken = facts.channel?.hasPosition == true && facts.grants?.has("RELOAD") == true && !facts.hasLock
+        return looksBroken ? .perform(.resetChannel, on: name) : nil
     }
 
     /// Lets a primary get its lost transactions back from the cluster. This is necessary if no other server can take its place.

@@ -12,6 +12,8 @@ enum ServerTask: Hashable, Sendable {
     case restoreWaiting
     /// Make the primary start read-only and without replication.
     case restorePrimary
+    /// Make the primary forget where it has last replicated. Tools such as gh-ost would take it for a broken replica.
+    case resetChannel
     /// Make a replica start read-only, and not wait for ACKs.
     case restoreReplica
     /// End all writes, within seconds.
@@ -59,13 +61,14 @@ extension ServerTask {
     var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
 
     /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
-    var isOptional: Bool { isRestoring || self == .endLocks }
+    var isOptional: Bool { isRestoring || self == .endLocks || self == .resetChannel }
 
     /// For the log.
     var name: String {
         switch self {
         case .endEarlierTask: "end earlier task"
         case .endLocks: "end locks"
+        case .resetChannel: "reset channel"
         case .open: "open"
         case .restoreWaiting, .restorePrimary, .restoreReplica: "restore"
         case .makeReadOnly: "make read-only"
@@ -85,6 +88,7 @@ extension ServerTask {
         switch self {
         case .endEarlierTask: "end the session of an earlier task"
         case .endLocks: "end the sessions that lock it"
+        case .resetChannel: "forget its former source"
         case .open: "accept writes"
         case .restoreWaiting: "make its commits wait for the cluster"
         case .restorePrimary, .restoreReplica: "save the settings for its next start"
@@ -127,16 +131,21 @@ extension ServerTask {
         case .open: try session.open()
         case .restoreWaiting: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()
+        case .resetChannel: try session.run("RESET REPLICA")
         case .restoreReplica: try session.restoreReplica()
         case .makeReadOnly: try session.makeReadOnly()
         case .endLocks:
             let ids = try session.endLocks()
             guard !ids.isEmpty else { return }
             target.tools.logger.warning("\(target.name): sessions with the lock of a backup are ended: \(ids.joined(separator: ", "))")
-        case .receive(let address): try session.receive(from: address)
+        case .receive(let address):
+            try session.createChannel(target.login)
+            try session.receive(from: address)
         case .endReplication: try session.endReplication()
         case .fence: try session.fence(unreported: &expendable)
-        case .replicate(let lost): try session.replicate(until: target.required, recovering: lost)
+        case .replicate(let lost):
+            try session.createChannel(target.login)
+            try session.replicate(until: target.required, recovering: lost)
         case .enableEvents(let events): try session.enable(events)
         }
     }

@@ -28,6 +28,7 @@ struct HookCall: Hashable, Sendable {
         let isForced = settings.history.events.contains { [epoch] in $0.kind == .closed && $0.epoch == epoch && $0.duration == nil }
         var fields: [String: Field] = [
             "event": .text(self.name), "epoch": .number(epoch), "message": .text(event.message),
+            "cluster": settings.name.isEmpty ? .null : .text(settings.name),
             "cause": event.cause.map { .text("\($0)") } ?? .null,
             "planned": .flag(event.cause == .request && ([.leaving, .failed].contains(event.kind) || !isForced)),
         ]

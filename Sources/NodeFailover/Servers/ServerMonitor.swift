@@ -17,6 +17,8 @@ struct ServerTarget: Sendable {
     var serverUUID = ""
     /// Blocks until a majority has confirmed that the term and the epoch are still those in which the task was decided; false if they are not.
     var isCurrent: @Sendable () -> Bool = { false }
+    /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
+    var login: NodeLogin?
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.

@@ -12,8 +12,8 @@ struct ServerSession {
     private static let maxWait = Duration.seconds(3)
     private static let pollMilliseconds: UInt64 = 50
 
-    private let connection: MySQLConnection
-    private let stopper: Stopper
+    let connection: MySQLConnection
+    let stopper: Stopper
 
     init(at target: ServerTarget) throws(ServerTaskError) {
         var options = MySQLConnection.Options()
@@ -58,11 +58,14 @@ struct ServerSession {
     }
 
     /// Runs `body` in a session that holds the ``TaskLock``.
-    static func change(_ target: ServerTarget, _ body: (ServerSession) throws(ServerTaskError) -> Void) throws(ServerTaskError) {
+    static func change<Value>(_ target: ServerTarget, _ body: (ServerSession) throws(ServerTaskError) -> Value) throws(ServerTaskError)
+        -> Value
+    {
         let session = try ServerSession(changing: target)
-        try body(session)
+        let value = try body(session)
         // The server notices a closed connection only later, and the next answer would still show a holder.
         _ = try? session.connection.query(TaskLock.release)
+        return value
     }
 
     /// The session's number at the server.
@@ -311,7 +314,7 @@ struct ServerSession {
     }
 
     /// A channel that does not run if there is none.
-    private func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
+    func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
         ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
     }
 }

@@ -22,7 +22,9 @@ struct ServerAdmission: Sendable {
     /// What is stored. The `server_uuid` is empty until the server has answered.
     private(set) var server: RegisteredServer
     /// The server as it is registered already; nil if it is new.
-    private let known: RegisteredServer?
+    private(set) var known: RegisteredServer?
+    /// Whether it is registered with another password.
+    let changesPassword: Bool
     private let url: MySQLURL
     private let password: SecretBytes
     /// The `server_uuid` with which the cluster serves replicas.
@@ -64,6 +66,7 @@ struct ServerAdmission: Sendable {
             password = (try? sealer.open(sealed, label: Sealer.serverPasswordLabel)) ?? []
         }
         self.known = known
+        changesPassword = known.map { (try? sealer.open($0.sealedPassword, label: Sealer.serverPasswordLabel)) ?? [] != password } ?? false
         self.url = url
         self.password = SecretBytes(password)
         server = RegisteredServer(
@@ -95,26 +98,13 @@ struct ServerAdmission: Sendable {
     /// - Throws: 409 with the reason.
     func check(_ facts: ObservedServer, _ settings: ClusterSettings, log: GTIDSet, serverIDs: [String: UInt32]) throws(AdminError) {
         try checkPlace(settings, serverUUID: facts.serverUUID)
-        // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
-        let becomesCandidate = settings.failover.servers.isEmpty || server.priority > 0 && known?.priority ?? 0 == 0
-        var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
-        if let other = obstacles.first(where: { $0.name == "channels" }) {
-            throw .notAdded("other_channel", other.problem, hint: other.remedy.hint(at: nil))
-        }
-        if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
-            obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))
-        }
-        guard obstacles.isEmpty else {
-            let isFit =
-                facts.findings(for: .registered, .obstacle).isEmpty && !settings.failover.servers.isEmpty && !facts.obstacles.isEmpty
-            throw .notAdded(
-                "server_settings", "it could not become the primary: \(obstacles.problems)",
-                hint: obstacles.hint(at: nil) + (isFit ? " If it is never to be the primary, add it with --priority 0." : ""))
-        }
+        try checkSettings(facts, isFirst: settings.failover.servers.isEmpty, serverIDs: serverIDs)
         if let channel = facts.channel, !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
-            throw .notAdded(
-                "other_source", "it replicates from \(channel.source), and not from the cluster",
-                hint: "Let it replicate from the cluster: kingbus-ctl attach URL --run")
+            let hint =
+                !settings.failover.servers.isEmpty
+                ? "Let it replicate from the cluster: kingbus-ctl servers add does that with --yes."
+                : "Add the primary first. If this is the primary, remove its replication: STOP REPLICA; RESET REPLICA ALL."
+            throw .notAdded("other_source", "it replicates from \(channel.source), and not from the cluster", hint: hint)
         }
         // The primary's newest transactions are still on their way.
         guard known == nil, !settings.failover.servers.isEmpty else { return }
@@ -125,10 +115,32 @@ struct ServerAdmission: Sendable {
                 "own_transactions",
                 "it has transactions that the cluster does not have: \(surplus.brief)",
                 hint: isOwn
-                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. "
+                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. The option --clone does that. "
                         + "If they change no data, an empty transaction with each of these GTIDs at the primary is enough instead."
                     : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
                         + "If the primary lacks them as well, give it a new copy of the primary's data.")
+        }
+    }
+
+    /// Checks whether the server's settings fit its role.
+    ///
+    /// - Throws: 409 with the reason.
+    func checkSettings(_ facts: ObservedServer, isFirst: Bool, serverIDs: [String: UInt32]) throws(AdminError) {
+        // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
+        let becomesCandidate = isFirst || server.priority > 0 && known?.priority ?? 0 == 0
+        var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
+        if let other = obstacles.first(where: { $0.name == "channels" }) {
+            throw .notAdded("other_channel", other.problem, hint: other.remedy.hint(at: nil))
+        }
+        if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
+            obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))
+        }
+        guard obstacles.isEmpty else {
+            let isFit =
+                facts.findings(for: .registered, .obstacle).isEmpty && !isFirst && !facts.obstacles.isEmpty
+            throw .notAdded(
+                "server_settings", "it could not become the primary: \(obstacles.problems)",
+                hint: obstacles.hint(at: nil) + (isFit ? " If it is never to be the primary, add it with --priority 0." : ""))
         }
     }
 
@@ -140,7 +152,8 @@ struct ServerAdmission: Sendable {
         if let known = failover[server.name], known.serverUUID != serverUUID {
             throw .notAdded(
                 "server_exists", "'\(server.name)' is another server, with the server_uuid \(known.serverUUID)",
-                hint: "Choose another name, or remove that one first: kingbus-ctl servers remove \(server.name)")
+                hint: "Choose another name, or remove that one first: kingbus-ctl servers remove \(server.name). "
+                    + "With --clone, this server takes its place.")
         }
         for other in failover.servers where other.name != server.name {
             guard other.serverUUID != serverUUID, other.address != server.address else {
@@ -174,23 +187,39 @@ struct ServerAdmission: Sendable {
         return options
     }()
 
-    /// Asks the server about itself. If `validate` does not throw an error, the server is also set to be read-only after each restart. This blocks the
-    /// thread.
-    ///
-    /// - Returns: nil if it is registered with this URL already, and is down. Its password and priority can be changed nevertheless.
-    func inspect(_ validate: (ObservedServer) throws(AdminError) -> Void) throws(AdminError) -> ObservedServer? {
+    /// - Returns: nil if it is registered with this URL already, and is down.
+    private func connect() throws(AdminError) -> (MySQLConnection, ObservedServer)? {
         let connection: MySQLConnection
-        let facts: ObservedServer
         do throws(ClientError) { connection = try MySQLConnection(to: url, password: password, options: Self.options) } catch {
             if error.code == .unreachable || error.code == .closed, known?.url == server.url { return nil }
             throw AdminError(error)
         }
         try Self.checkVersion(connection.serverVersion)
         do throws(ClientError) {
-            facts = try ObservedServer(of: connection)
+            let facts = try ObservedServer(of: connection)
             // If this node is paused, the server ends the session before another node can register it and make it the primary.
             try connection.query("SET SESSION wait_timeout = 5")
+            return (connection, facts)
         } catch { throw AdminError(error) }
+    }
+
+    /// Asks the server about itself, and changes nothing. This blocks the thread.
+    ///
+    /// - Returns: nil if it is registered with this URL already, and is down.
+    func survey() throws(AdminError) -> ServerSurvey? {
+        guard let (connection, facts) = try connect() else { return nil }
+        do throws(ClientError) { return try ServerSurvey(facts, over: connection) } catch { throw AdminError(error) }
+    }
+
+    /// From now on, the server is checked as a new one, and not as the one that has its name.
+    mutating func forgetPredecessor() { known = nil }
+
+    /// Asks the server about itself. If `validate` does not throw an error, the server is also set to be read-only after each restart. This blocks the
+    /// thread.
+    ///
+    /// - Returns: nil if it is registered with this URL already, and is down. Its password and priority can be changed nevertheless.
+    func inspect(_ validate: (ObservedServer) throws(AdminError) -> Void) throws(AdminError) -> ObservedServer? {
+        guard let (connection, facts) = try connect() else { return nil }
         try validate(facts)
         do throws(ClientError) {
             // Without it, clients could write there after a crash, although another server is the primary by then. Saving it again would hide from
@@ -221,7 +250,7 @@ extension MySQLURL {
 
 extension AdminError {
     /// A server is not registered.
-    fileprivate static func notAdded(_ code: String, _ reason: String, hint: String) -> AdminError {
+    static func notAdded(_ code: String, _ reason: String, hint: String) -> AdminError {
         AdminError(.conflict, code: code, message: "the server was not added: \(reason)", hint: hint)
     }
 

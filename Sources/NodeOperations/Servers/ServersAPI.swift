@@ -19,15 +19,17 @@ struct ServersAPI: ServersBackend {
     let failover: Failover
     let observer: ClusterObserver
     let proposer: SettingsProposer
+    let log: LogAPI
     let logger: Logger
 
     func serversAnswer() -> ServersAnswer { observer.serverOverview().answer }
 
-    func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
+    /// The checks that need no answer of the server.
+    func admission(of addition: ServerAddition) async throws(AdminError) -> ServerAdmission {
         _ = await proposer.waitForLevel(addition.zone == nil ? .four : .five)
         let state = committed.snapshot.state
         let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
-        var admission = try ServerAdmission(
+        let admission = try ServerAdmission(
             addition, to: state.settings, clusterUUID: "\(state.serverUUID)", sourceUUID: sourceUUID, sealer: sealer)
         // Change nothing at the server if the log cannot have it yet.
         var trial = state.settings
@@ -35,7 +37,27 @@ struct ServersAPI: ServersBackend {
         do throws(ClusterSettings.LevelError) { try trial.checkLevel() } catch {
             throw AdminError(error, observer.clusterView().obstacles(to: error.level))
         }
-        let facts = try await inspect(admission)
+        return admission
+    }
+
+    /// The `server_id` of the registered servers, by name.
+    var serverIDs: [String: UInt32] {
+        let settings = committed.snapshot.state.settings.failover
+        return failover.watch.lastAnswers.filter { settings[$0.key] != nil }.mapValues(\.facts.serverID)
+    }
+
+    func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
+        var admission = try await admission(of: addition)
+        if admission.known == nil, let survey = try await survey(admission) {
+            try await check(survey, as: survey.facts, admission)
+            try await remember(survey, admission)
+        }
+        let facts = try await onThread { [admission, serverIDs] () throws(AdminError) in
+            try admission.inspect { (facts) throws(AdminError) in
+                let state = committed.snapshot.state
+                try admission.check(facts, state.settings, log: state.executed, serverIDs: serverIDs)
+            }
+        }
         admission.identify(facts)
         try await proposer.change { [admission] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
@@ -50,21 +72,19 @@ struct ServersAPI: ServersBackend {
         return overview.answer
     }
 
+    /// Nil if the server is registered with this URL already, and is down.
+    func survey(_ admission: ServerAdmission) async throws(AdminError) -> ServerSurvey? {
+        try await onThread { () throws(AdminError) in try admission.survey() }
+    }
+
     /// Visits a server on a thread of its own, because each question blocks.
-    private func inspect(_ admission: ServerAdmission) async throws(AdminError) -> ObservedServer? {
-        let serverIDs = failover.watch.lastAnswers.mapValues(\.facts.serverID)
+    private func onThread<Value: Sendable>(_ body: @escaping @Sendable () throws(AdminError) -> Value) async throws(AdminError) -> Value {
         var thread: WorkerThread?
-        let result: Result<ObservedServer?, AdminError> = await withCheckedContinuation { continuation in
-            thread = WorkerThread { [committed] in
-                let result: Result<ObservedServer?, AdminError>
-                do throws(AdminError) {
-                    let inspect = try admission.inspect { (facts) throws(AdminError) in
-                        let state = committed.snapshot.state
-                        try admission.check(facts, state.settings, log: state.executed, serverIDs: serverIDs)
-                    }
-                    result = .success(inspect)
-                } catch { result = .failure(error) }
-                continuation.resume(returning: result)
+        let result: Result<Value, AdminError> = await withCheckedContinuation { continuation in
+            thread = WorkerThread {
+                do throws(AdminError) { continuation.resume(returning: .success(try body())) } catch {
+                    continuation.resume(returning: .failure(error))
+                }
             }
         }
         thread?.join()
@@ -74,9 +94,7 @@ struct ServersAPI: ServersBackend {
     func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer {
         try await proposer.change { settings in
             guard settings.failover[name] != nil, !settings.unregister(name) else { return }
-            throw AdminError(
-                .conflict, code: "is_primary", message: "'\(name)' is the primary, or about to become it",
-                hint: "Make another server the primary first: kingbus-ctl failover")
+            throw AdminError.isPrimary(name)
         }
         return serversAnswer()
     }
@@ -89,7 +107,8 @@ struct ServersAPI: ServersBackend {
                 throw AdminError(
                     .conflict, code: "not_undoable",
                     message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
-                    hint: "Give it a new copy of another server's data, and try again. If the changes may stay only there, run "
+                    hint:
+                        "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(server.url) --clone. If the changes may stay only there, run "
                         + "kingbus-ctl servers errant \(name) --cover --force.")
             }
             try await proposer.commitStep(of: failover) { settings in
@@ -115,6 +134,15 @@ struct ServersAPI: ServersBackend {
         }
         let surplus = committed.snapshot.state.settings.failover[name]?.surplus ?? GTIDSet()
         return TrimAnswer(gtidSet: "\(surplus.intersection(last))")
+    }
+}
+
+extension AdminError {
+    /// The primary cannot be removed while there are other servers.
+    static func isPrimary(_ name: String) -> AdminError {
+        AdminError(
+            .conflict, code: "is_primary", message: "'\(name)' is the primary, or about to become it",
+            hint: "Make another server the primary first: kingbus-ctl failover")
     }
 }
 

@@ -56,6 +56,18 @@ struct UpstreamAPI: UpstreamBackend {
         return upstreamAnswer()
     }
 
+    func setAcknowledging(_ change: AcknowledgeChange) async throws(AdminError) -> UpstreamAnswer {
+        try await proposer.change { settings in
+            guard change.enabled || settings.failover.primary == nil else {
+                throw AdminError(
+                    .conflict, code: "servers_registered", message: "the commits of a registered primary wait for the cluster",
+                    hint: "Give the servers back with kingbus-ctl leave.")
+            }
+            settings.upstream.setAcknowledging(change.enabled ? .on : .off)
+        }
+        return upstreamAnswer()
+    }
+
     func setUpstream(_ change: UpstreamChange) async throws(AdminError) -> UpstreamAnswer {
         try committed.snapshot.state.settings.checkUpstreamIsFree()
         let replacement = try UpstreamReplacement(

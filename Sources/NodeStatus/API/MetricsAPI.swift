@@ -49,6 +49,7 @@ package struct MetricsAPI: MetricsBackend {
     package func writeMetrics(_ metrics: inout MetricsWriter) {
         let state = consensus.committed.snapshot.state
         let view = observer.clusterView()
+        metrics.cluster = state.settings.name
         writeCluster(view, &metrics)
         writeLog(state, &metrics)
         writeArchive(state, view, &metrics)
@@ -171,6 +172,9 @@ package struct MetricsAPI: MetricsBackend {
                 registered.maintenance(of: "", at: now) == nil ? 0 : 1)
         }
         for server in registered.servers {
+            metrics.gauge(
+                "kingbus_server_info", "1; the labels have the name and the server_uuid of a registered MySQL server.",
+                labels: ["server": server.name, "server_uuid": server.serverUUID], 1)
             metrics.gauge(
                 "kingbus_server_maintenance", "1 while a registered MySQL server is in maintenance.", labels: ["server": server.name],
                 registered.maintenance(of: server.name, at: now) == nil ? 0 : 1)

@@ -42,9 +42,14 @@ package struct StatusAPI: StatusBackend {
         let warnings = [
             view.zoneWarning(serverZones: failover.servers.map(\.zone)),
             suspension.map { "a primary that fails now is not replaced, because \($0.subject) is in maintenance" },
+            state.settings.upstream.acknowledging == .off
+                ? "the cluster only listens: commits do not wait for it. kingbus-ctl servers add, or upstream acknowledge on, ends that"
+                : nil,
+            failover.primary == nil ? nil : state.settings.retentionWarning,
         ]
         .compactMap(\.self)
         answer.warnings = warnings.isEmpty ? nil : warnings
+        answer.clusterName = state.settings.name.isEmpty ? nil : state.settings.name
         answer.goneReplicas = sampler.goneReplicas(view, state)
         answer.archive = observer.archiveOverview(view)?.answer
         answer.drill = observer.drillOverview(view).answer
@@ -54,4 +59,12 @@ package struct StatusAPI: StatusBackend {
     package func replicasAnswer() -> ReplicasAnswer { ReplicasAnswer(replicas: observer.clusterView().replicas) }
 
     package func samplesAnswer(after time: UInt64) -> SamplesAnswer { sampler.samplesAnswer(after: time) }
+}
+
+extension ClusterSettings {
+    /// The risk for a primary whose commits wait for the cluster; nil if the log has a limit.
+    package var retentionWarning: String? {
+        guard retainBytes == nil, retainAge == nil else { return nil }
+        return "the log has no limit, and all commits stop when the nodes' disks are full; set one with kingbus-ctl retention set"
+    }
 }

@@ -25,6 +25,31 @@ extension ServerOverview {
     }
 
     func alerts(about server: RegisteredServer) -> [AlertAnswer] {
+        guard !server.isLeaving else { return [leaving(server)] }
+        return causes(at: server).map { alert in
+            var alert = alert
+            if !isPrimary(server), (alert.message + alert.hint).contains("a new copy of") {
+                alert.hint += " The command \(Self.clone(server)) makes such a copy, and does the rest."
+            }
+            return alert
+        }
+    }
+
+    private static func clone(_ server: RegisteredServer) -> String { "kingbus-ctl servers add \(server.name) \(server.url) --clone" }
+
+    /// What to do if the server has been set up again.
+    private static func successor(_ server: RegisteredServer) -> String {
+        "An empty server takes its place with \(clone(server)) --login ADMIN."
+    }
+
+    private func leaving(_ server: RegisteredServer) -> AlertAnswer {
+        AlertAnswer(
+            code: .serverLeaving, message: "\(server.name) is being given back, and Kingbus no longer looks after it",
+            hint: "If the command was interrupted, repeat kingbus-ctl leave or kingbus-ctl servers remove. "
+                + "If the server is to stay, run kingbus-ctl servers add \(server.name) \(server.url) --yes.")
+    }
+
+    private func causes(at server: RegisteredServer) -> [AlertAnswer] {
         guard view.maintenance(of: server.name) == nil else {
             return (alertsInMaintenance(about: server) + [isolated(server)]).compactMap(\.self)
         }
@@ -216,6 +241,7 @@ extension ServerOverview {
                 "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE."
                     + (server.standing == .member
                         ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
+                    + (isPrimary(server) ? "" : " " + Self.successor(server))
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
@@ -240,7 +266,8 @@ extension ServerOverview {
         }
         return AlertAnswer(
             code: .serverUnsuitable, message: "\(name) does not answer",
-            hint: "Start \(name) again. If it is gone for good, remove it with kingbus-ctl servers remove \(name).")
+            hint: "Start \(name) again. If it is gone for good, remove it with kingbus-ctl servers remove \(name). "
+                + Self.successor(server))
     }
 
     /// The alert about a server that Kingbus does not change.
@@ -254,12 +281,7 @@ extension ServerOverview {
             if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
         }
         steps.append("Run kingbus-ctl servers remove \(name).")
-        if !facts.isGroupMember {
-            steps += [
-                "Run kingbus-ctl attach mysql://root@\(server.address) --run.",
-                "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE.",
-            ]
-        }
+        if !facts.isGroupMember { steps.append("Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE --yes.") }
         return AlertAnswer(code: .serverOther, message: "\(name) is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "))
     }
 
@@ -305,6 +327,8 @@ extension ServerOverview {
     /// The primary needs these settings, too, for the time after a failover.
     private func channel(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         guard facts.channel == nil, settings.servers.count > 1, isPrimary(server) || facts.isReadOnly else { return nil }
+        // Kingbus gives them to a former primary when it lets that replicate.
+        guard !hasServerLogin || !isPrimary(server) && server.standing == .member else { return nil }
         return AlertAnswer(
             code: .serverReplication, message: "\(server.name) has no settings for replication from the cluster",
             hint: Self.attach(server))

@@ -3,7 +3,6 @@ import Common
 import HTTPTypes
 import LogFormat
 import MySQLClient
-import MySQLWire
 import NodeAdmin
 import NodeFailover
 
@@ -18,6 +17,8 @@ package struct ServerOverview: Sendable {
     /// The server that was registered just now. Its facts are from before Kingbus changed its settings.
     package var added: String?
     var history = History()
+    /// Whether Kingbus can give a server the nodes as its source.
+    var hasServerLogin = false
 
     package var settings: FailoverSettings { view.settings }
     package var decision: FailoverDecision { FailoverDecision(view) }
@@ -28,6 +29,7 @@ package struct ServerOverview: Sendable {
         let servers = settings.servers.map { server in
             var status = status(server)
             status.zone = server.zone.isEmpty ? nil : server.zone
+            status.url = server.url
             status.isCandidate = successors.contains(server.name)
             status.choice = isPrimary(server) ? nil : zoneChoice(of: server) ?? choice(of: server, next: successors.first)
             return status
@@ -154,11 +156,6 @@ package struct ServerOverview: Sendable {
         else { return nil }
         return chosen.name
     }
-}
-
-extension RegisteredServer {
-    /// `host:port`.
-    package var address: String { (try? MySQLURL(parsing: url)).map { HostPort(host: $0.host, port: $0.port).description } ?? "" }
 }
 
 extension ServerStatus.Standing {

@@ -105,6 +105,13 @@ extension ArchiveCommand {
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             if let warning = retainBytes?.amount?.warning(asLimit: "--retain-bytes") { warn(warning) }
+            let change = try await change(client)
+            guard try await isAllowed(change, client) else { return .success }
+            return try printArchive(try await perform(change, client))
+        }
+
+        /// The request, with the contents of the files.
+        func change(_ client: AdminClient) async throws(ClusterError) -> ArchiveChange {
             var change = ArchiveChange(url: url)
             change.interval = interval
             change.retainBytes = retainBytes
@@ -123,12 +130,15 @@ extension ArchiveCommand {
                 if let warning = credentials.warningIfStored { warn(warning) }
             }
             (change.keys, change.oldKeys, change.forgetKey) = (try keys(in: keyFile), try keys(in: oldKeyFile), forgetKey)
-            guard try await isAllowed(change, client) else { return .success }
+            return change
+        }
+
+        func perform(_ change: ArchiveChange, _ client: AdminClient) async throws(ClusterError) -> AdminClient.Answer {
             let answer = try await client.changeArchive(.set(change))
             if let expiry = try answer.decoded(ArchiveAnswer.self).expiry {
                 warn("a rule of the bucket deletes objects (\(expiry)); set --retain-age to a shorter time, or the archive gets holes")
             }
-            return try printArchive(answer)
+            return answer
         }
 
         /// The section of the credentials file that the URL names.
@@ -150,13 +160,18 @@ extension ArchiveCommand {
             return keys.keyFile.withBytes { String(decoding: $0, as: UTF8.self) }.split(separator: "\n").map(String.init)
         }
 
-        /// Asks first if the cluster forgets archived segments or a key, or if the new limits delete something at once or may be a mistake.
-        private func isAllowed(_ change: ArchiveChange, _ client: AdminClient) async throws(ClusterError) -> Bool {
+        /// A sentence for each loss: the cluster forgets archived segments or a key, or the new limits delete something or may be a mistake.
+        func losses(_ change: ArchiveChange, _ client: AdminClient) async throws(ClusterError) -> [String] {
             var losses = [try await lossByBeginning(change, client), try await lossByLimits(client)].compactMap(\.self)
             if let forgetKey { losses.append("Forgets the key \(forgetKey); replicas can then no longer get what it has encrypted") }
             if let retainAge, retainAge.mayMeanMonths, let seconds = retainAge.limit.amount?.seconds {
                 losses.append("Keeps the archive for only \(seconds / 60) minutes; m does not mean months")
             }
+            return losses
+        }
+
+        private func isAllowed(_ change: ArchiveChange, _ client: AdminClient) async throws(ClusterError) -> Bool {
+            let losses = try await losses(change, client)
             guard !losses.isEmpty || confirmation.dryRun else { return true }
             let unchecked = url != nil || credentialsFile != nil || noCredentials ? ". A dry run does not try the store" : ""
             let harmless = "Changes the archive's settings; nothing exceeds its limits now\(unchecked)"

@@ -71,7 +71,7 @@ struct AttachCommand: CtlCommand {
         for warning in attachment.warnings(host: address) {
             LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
         }
-        try checkLoss(attachment)
+        try await checkLoss(attachment, client)
         let source = isRun ? try await attach(attachment, mysql) : nil
         let statements = attachment.statements(user: login.replicaUser, password: nil)
         switch connection.output {
@@ -90,13 +90,26 @@ struct AttachCommand: CtlCommand {
     }
 
     /// MySQL ignores events with its own `server_id`. If the server was restored from an old copy, it would never get back the transactions
-    /// that it committed itself after the copy, and there would be no error.
-    private func checkLoss(_ attachment: Attachment) throws(ClusterError) {
-        let lost = attachment.getsOnlySettings ? GTIDSet() : try attachment.lost()
-        guard !lost.isEmpty else { return }
-        let reason = "the server lacks transactions that it committed itself, and ignores them if it still has the same server_id: \(lost)"
+    /// that it or its predecessor committed after the copy, and there would be no error.
+    private func checkLoss(_ attachment: Attachment, _ client: AdminClient) async throws(ClusterError) {
+        guard !attachment.getsOnlySettings else { return }
+        let (facts, own) = (attachment.replica.facts, try attachment.lost())
+        let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
+        let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ClusterError) in
+            do throws(ClusterError) { return try await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction } catch {
+                // Nodes before 0.5.0 cannot search their log.
+                guard ["gtid_purged", "gtid_unknown", "not_found"].contains(error.reason) else { throw error }
+                return nil
+            }
+        }
+        guard !own.isEmpty || !skipped.isEmpty else { return }
+        let reason =
+            own.isEmpty
+            ? "the server lacks transactions that carry its server_id \(facts.serverID), and would skip them: \(skipped)"
+            : "the server lacks transactions that it committed itself, and ignores them if it still has the same server_id: \(own)"
         let hint =
-            "copy the data again from another replica; or change server_id before the server replicates, and run the statements by hand"
+            "copy the data again from another replica, as kingbus-ctl servers add --clone does; or change server_id before the server "
+            + "replicates, and run the statements by hand"
         guard !isRun else { throw ClusterError(.failure, reason, hint: hint) }
         LogLevel.warning.logLine("\(reason); \(hint)", tool: "kingbus-ctl", threshold: connection.logLevel)
     }

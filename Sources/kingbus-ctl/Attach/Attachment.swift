@@ -39,7 +39,7 @@ struct Attachment {
     }
 
     /// The transactions that the replica committed itself.
-    private func own(of gtids: GTIDSet) -> GTIDSet { gtids.committed(by: replica.facts.serverUUID) }
+    private func own(of gtids: GTIDSet) -> GTIDSet { gtids.committed(at: replica.facts.serverUUID) }
 
     /// Checks that the cluster has all transactions that the replica lacks, and that the replica has no others. If it is the primary, its
     /// transactions do not matter.
@@ -91,6 +91,11 @@ struct Attachment {
                 .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
                 hint: "run the command again when kingbus-ctl status shows a leader")
         }
+        // It is no replica of this cluster, so no advice may change its data or its history.
+        guard
+            own(of: unknown).isEmpty || replica.replicas.isEmpty || replica.facts.isReplicating
+                || replica.replicas.contains(status.upstream.serverUUID ?? "")
+        else { throw refuse(replica.otherPrimaryReason, "check the address, and the cluster") }
         guard unknown.isEmpty else {
             throw refuse("it has transactions that the cluster does not have: \(unknown)", try advice(for: unknown))
         }
@@ -152,31 +157,7 @@ struct Attachment {
 
     var nodes: [HostPort] { status.mysqlPorts }
 
-    /// With different weights, a replica leaves a working source in the middle of a transaction.
-    private static let weight = 60
-
-    /// A replica leaves a node that has sent no heartbeat for this many seconds.
-    private static let timeoutSeconds = 4
-
-    /// Nil if the server notices a silent node soon enough, or has no other node to go to.
-    private var timeoutStatement: String? {
-        let name = "replica_net_timeout"
-        guard ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1,
-            let present = replica.facts[name].flatMap({ Int($0) }),
-            present > Self.timeoutSeconds
-        else { return nil }
-        return "SET PERSIST \(replica.facts.name(of: name)) = \(Self.timeoutSeconds)"
-    }
-
-    private var mayPersist: Bool { replica.facts.grants.map { $0.has("SYSTEM_VARIABLES_ADMIN") || $0.has("SUPER") } ?? true }
-
-    /// Why TLS is not switched on, as it could stop a replica that works without; nil if it is. Every node offers TLS, and some require it.
-    private var reasonAgainstTLS: String? {
-        let channel = replica.facts.channel ?? ReplicationChannel()
-        if channel.usesTLS || channel.receiverErrorCode == .secureTransportRequired { return nil }
-        if channel.hasTLSOptions { return "it has options for TLS that are switched off, and they may not fit the nodes" }
-        return replica.facts.release < ServerVersion(8, 0, 0) ? "some builds of its release have no TLS 1.2" : nil
-    }
+    private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes) }
 
     /// The statement that switches TLS on.
     private var tlsStatement: String {
@@ -190,32 +171,10 @@ struct Attachment {
     ///   - user: the user that the replica logs in as at the nodes.
     ///   - password: nil for text that people read.
     func statements(user: String, password: String?) -> [String] {
-        guard let first = nodes.first else { return [] }
-        let words = ReplicationWords(of: replica.facts.release)
-        let (change, source) = words.hasSource ? ("CHANGE REPLICATION SOURCE TO", "SOURCE") : ("CHANGE MASTER TO", "MASTER")
-        var options = [
-            "\(source)_HOST=\(SQLText.quoted(first.host))", "\(source)_PORT=\(first.port)", "\(source)_USER=\(SQLText.quoted(user))",
-            "\(source)_PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")", "\(source)_AUTO_POSITION=1", "\(source)_CONNECT_RETRY=1",
-        ]
-        // Each attempt at a silent node takes the whole `replica_net_timeout`. MySQL goes through the list of sources without an end.
-        if words.hasSource { options += ["SOURCE_RETRY_COUNT=1", "SOURCE_CONNECTION_AUTO_FAILOVER=1", "SOURCE_HEARTBEAT_PERIOD=1"] }
-        if reasonAgainstTLS == nil { options.append("\(source)_SSL=1") }
-        if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
-        let settings =
-            (words.hasSource ? listChanges : []) + ["\(change) \(options.joined(separator: ", "))"]
-            + (mayPersist ? [timeoutStatement].compactMap(\.self) : [])
-        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(words.replica)"] : []
-        return stop + settings + (getsOnlySettings ? [] : ["START \(words.replica)"])
-    }
-
-    /// Changes the replica's list of sources to the nodes. MySQL refuses to add a source that is there already.
-    private var listChanges: [String] {
-        func call(_ name: String, _ address: HostPort, _ rest: String) -> String {
-            "SELECT asynchronous_connection_failover_\(name)_source('', \(SQLText.quoted(address.host)), \(address.port), ''\(rest))"
-        }
-        let wanted = nodes.map { ReplicaServer.Source(address: $0, weight: Self.weight) }
-        return replica.sources.filter { !wanted.contains($0) }.map { call("delete", $0.address, "") }
-            + wanted.filter { !replica.sources.contains($0) }.map { call("add", $0.address, ", \(Self.weight)") }
+        guard !nodes.isEmpty else { return [] }
+        let word = ReplicationWords(of: replica.facts.release).replica
+        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
+        return stop + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
     }
 
     /// What a person should know before the statements are run.
@@ -236,11 +195,11 @@ struct Attachment {
         if !ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1 {
             warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
         }
-        if !mayPersist, let timeoutStatement {
+        if !channel.mayPersist, let timeoutStatement = channel.timeoutStatement {
             warnings.append(
                 "\(host) needs minutes to leave a node whose machine has failed; let an administrator run there: \(timeoutStatement)")
         }
-        if let reason = reasonAgainstTLS {
+        if let reason = channel.reasonAgainstTLS {
             warnings.append(
                 "\(host) connects without TLS, because \(reason); nodes with --mysql-require-tls need this there: \(tlsStatement)")
         }

@@ -16,11 +16,20 @@ struct ReplicaLoginOptions: ParsableArguments {
     ///
     /// - Throws: also if a MySQL replica cannot use it.
     func password() throws(ClusterError) -> String {
+        try Self.password(
+            file: replicaPasswordFile, prompt: "Password of \(replicaUser) at the cluster: ",
+            hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
+    }
+
+    /// The same for any user.
+    ///
+    /// - Parameter hint: for a password that is too long.
+    static func password(file: String?, prompt: String, hint: String? = nil) throws(ClusterError) -> String {
         let password =
-            try replicaPasswordFile.map(SecretFile.read) ?? Environment()["KINGBUS_REPLICA_PASSWORD"]
-            ?? PasswordInput.ask("Password of \(replicaUser) at the cluster: ")?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
+            try file.map(SecretFile.read) ?? Environment()["KINGBUS_REPLICA_PASSWORD"]
+            ?? PasswordInput.ask(prompt)?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
         if let objection = ReplicaPassword.objection(toByteCount: password.utf8.count) {
-            throw ClusterError(.failure, objection, hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
+            throw ClusterError(.failure, objection, hint: hint)
         }
         return password
     }

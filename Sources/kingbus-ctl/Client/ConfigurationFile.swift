@@ -16,6 +16,7 @@ struct ConfigurationFile: Hashable {
         case admin
         case tokenFile = "token-file"
         case authority = "tls-ca"
+        case passwordFile = "password-file"
     }
 
     private static let maxBytes = 1 << 16
@@ -75,7 +76,7 @@ struct ConfigurationFile: Hashable {
             }
         }
         let folder = path.prefix(upTo: path.lastIndex(of: "/") ?? path.startIndex)
-        for setting in [Setting.tokenFile, .authority] {
+        for setting in [Setting.tokenFile, .authority, .passwordFile] {
             guard let value = values[setting], !value.hasPrefix("/") else { continue }
             values[setting] = value.hasPrefix("~/") ? (home ?? "") + value.dropFirst() : "\(folder)/\(value)"
         }

@@ -1,8 +1,14 @@
 import ArgumentParser
 import ClusterAPI
+import Common
+import Synchronization
+import Terminal
 
 /// Options of commands that interrupt or remove something.
 struct Confirmation: ParsableArguments {
+    /// The name of the cluster that this process speaks to, for its questions; nil if it has none.
+    static let cluster = Mutex<String?>(nil)
+
     @Flag(help: "Print what the command would do, and change nothing.")
     var dryRun = false
 
@@ -31,11 +37,38 @@ struct Confirmation: ParsableArguments {
         return true
     }
 
+    /// Prints a list of changes on stderr, and decides whether to go on. With `--dry-run`, it prints the list on stdout instead.
+    ///
+    /// - Parameters:
+    ///   - changes: each as a line.
+    ///   - needsYes: false for what a released command did without a question. It asks only on a terminal.
+    func allows(
+        _ changes: [String], warnings: [String], needsYes: Bool = true, _ format: ConnectionOptions.OutputFormat
+    ) throws(ClusterError) -> Bool {
+        let text = (changes + warnings.map { "warning: \($0)" }).map { $0.onOneLine + "\n" }.joined()
+        if dryRun {
+            switch format {
+            case .json: Terminal.write(try JSON.encode(["would_do": changes, "warnings": warnings]) + [UInt8(ascii: "\n")])
+            case .table: Terminal.write(Array(((changes.isEmpty ? "nothing would change\n" : "") + text).utf8))
+            }
+            return false
+        }
+        guard yes || changes.isEmpty || Terminal.canAsk || !needsYes else {
+            throw ClusterError(
+                .usage, "without a terminal this needs --yes: \(changes.joined(separator: "; "))",
+                hint: "--dry-run prints what would be done, and changes nothing")
+        }
+        // With --output json, stderr has only the error.
+        if format == .table || Terminal.canAsk { writeToStandardError(text) }
+        if !yes, !changes.isEmpty, Terminal.canAsk { try Self.ask("Makes \(changes.count == 1 ? "this change" : "these changes")") }
+        return true
+    }
+
     /// Prints a sentence, and asks on the terminal whether to go on.
     ///
     /// - Throws: unless the answer is yes.
     static func ask(_ sentence: String) throws(ClusterError) {
-        let answer = Terminal.ask("\(sentence). Continue? [y/N] ") ?? ""
+        let answer = Terminal.ask("\(cluster.withLock { $0.map { "\($0): " } } ?? "")\(sentence). Continue? [y/N] ") ?? ""
         guard ["y", "yes"].contains(answer.lowercased()) else { throw ClusterError(.failure, "nothing was changed") }
     }
 }

@@ -2,12 +2,20 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Glibc
+import LogFormat
 import Terminal
 import ToolArguments
 
 /// Options of every command: which cluster to ask, and how to print the answer.
 struct ConnectionOptions: ParsableArguments {
     enum OutputFormat: String, ExpressibleByArgument, CaseIterable { case table, json }
+
+    @Option(
+        name: [.long, .customShort("c")],
+        help: ArgumentHelp(
+            "The cluster's name. It stands for the addresses and the token, and other clusters refuse the command. (default: KINGBUS_CLUSTER)",
+            valueName: "name"), completion: .custom(NameCompletion.clusters))
+    var cluster: String?
 
     @Option(
         help: ArgumentHelp(
@@ -37,6 +45,9 @@ struct ConnectionOptions: ParsableArguments {
     var logLevel = LogLevel.notice
 
     func validate() throws {
+        guard cluster.map(ClusterSettings.isName) != false else {
+            throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)")
+        }
         guard let admin else { return }
         do throws(ClusterError) { _ = try AdminClient.endpoints(parsing: admin) } catch { throw ValidationError(error.description) }
     }
@@ -49,6 +60,10 @@ struct ClusterAccess: Hashable {
     var authority: String?
     /// Whether the configuration file has a token that is not sent, because the file names other nodes.
     var isTokenWithheld = false
+    /// The name that the cluster must have; nil for any.
+    var name: String?
+    /// A file with the password of Kingbus's user at the MySQL servers.
+    var passwordFile: String?
 
     /// The error with the reason why no token was sent, if that has caused it.
     func explained(_ error: ClusterError) -> ClusterError {
@@ -64,13 +79,24 @@ extension ClusterAccess {
     ///
     /// An empty value means none: `KINGBUS_CA= kingbus-ctl …` trusts the system's CAs, even if the file names another CA.
     init(_ options: ConnectionOptions, environment: Environment = Environment()) throws(ClusterError) {
-        let admin = options.admin ?? environment["KINGBUS_ADMIN"]
-        let token = options.tokenFile ?? environment["KINGBUS_TOKEN_FILE"]
-        let authority = options.tlsCa ?? environment["KINGBUS_CA"]
+        name = (options.cluster ?? environment["KINGBUS_CLUSTER"]).flatMap { $0.isEmpty ? nil : $0 }
+        let known = name.flatMap { KnownClusters(environment).path(of: $0) }
+        // The variables are for another cluster than the one that is named.
+        let variables = known == nil ? environment : Environment(variables: [:])
+        let admin = options.admin ?? variables["KINGBUS_ADMIN"]
+        let token = options.tokenFile ?? variables["KINGBUS_TOKEN_FILE"]
+        let authority = options.tlsCa ?? variables["KINGBUS_CA"]
         var file = ConfigurationFile()
-        if admin == nil || token == nil || authority == nil, let path = ConfigurationFile.path(environment) {
+        if admin == nil || token == nil || authority == nil, let path = known ?? ConfigurationFile.path(environment) {
             file = try ConfigurationFile(reading: path, home: environment["HOME"])
         }
+        if let name, admin ?? file[.admin] == nil {
+            let names = KnownClusters(environment).names
+            throw ClusterError(
+                .usage, "the cluster \(name) is not known here\(Similarity.question(name, among: names))",
+                hint: "kingbus-ctl apply FILE makes it known" + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
+        }
+        passwordFile = file[.passwordFile]
         endpoints = try AdminClient.endpoints(parsing: admin ?? file[.admin] ?? AdminClient.defaultEndpoint)
         // The file's token is only for the nodes that the file names. Another cluster must not get it.
         let named = try file[.admin].map { (text) throws(ClusterError) in try AdminClient.endpoints(parsing: text) } ?? []
@@ -83,7 +109,7 @@ extension ClusterAccess {
 
 extension ConnectionOptions {
     /// The options with a value that all commands have.
-    static let commonNames = ["--admin", "--token-file", "--tls-ca", "--output", "-o", "--log-level"]
+    static let commonNames = ["--admin", "--token-file", "--tls-ca", "--output", "-o", "--log-level", "--cluster", "-c"]
 
     /// The number of arguments that the option at the beginning takes; nil if there is none that all commands have.
     static func lengthOfOption(at arguments: ArraySlice<String>) -> Int? {

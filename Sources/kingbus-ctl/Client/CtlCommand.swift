@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Synchronization
 import Terminal
 
 /// A command that sends requests to the cluster.
@@ -26,12 +27,8 @@ extension CtlCommand {
 
     func runWithCluster() async throws {
         try await exitAfter { () async throws(ClusterError) in
-            let access = try ClusterAccess(connection)
-            return try await AdminClient.with(
-                access.endpoints, token: try access.tokenFile.map(SecretFile.read), authority: access.authority, tool: "kingbus-ctl",
-                logLevel: connection.logLevel
-            ) { client async throws(ClusterError) in
-                do throws(ClusterError) { return try await run(client) } catch { throw access.explained(error) }
+            try await ClusterAccess(connection).connect(logLevel: connection.logLevel) { client async throws(ClusterError) in
+                try await run(client)
             }
         }
     }
@@ -53,7 +50,10 @@ extension CtlCommand {
             var bytes = answer.body
             if bytes.last != UInt8(ascii: "\n") { bytes.append(UInt8(ascii: "\n")) }
             Terminal.write(bytes)
-        case .table: Terminal.write(Array(try table().utf8))
+        case .table:
+            let text = try table()
+            let separator = text.count(where: \.isNewline) > 1 ? "\n" : " "
+            Terminal.write(Array(((answer.changedCluster.map { "\($0):\(separator)" } ?? "") + text).utf8))
         }
     }
 
@@ -62,6 +62,21 @@ extension CtlCommand {
         switch connection.output {
         case .json: Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table: Terminal.write(Array(try table().utf8))
+        }
+    }
+}
+
+extension ClusterAccess {
+    /// Calls `body` with a client whose requests reach only this cluster.
+    func connect<Result: Sendable>(
+        logLevel: LogLevel, _ body: (AdminClient) async throws(ClusterError) -> Result
+    ) async throws(ClusterError) -> Result {
+        try await AdminClient.with(
+            endpoints, token: try tokenFile.map(SecretFile.read), authority: authority, tool: "kingbus-ctl", logLevel: logLevel
+        ) { client async throws(ClusterError) in
+            try await client.identify(named: name)
+            Confirmation.cluster.withLock { $0 = client.clusterName }
+            do throws(ClusterError) { return try await body(client) } catch { throw explained(error) }
         }
     }
 }
@@ -98,4 +113,7 @@ extension ClusterError.Code {
 extension CtlCommand {
     /// Prints a warning on stderr, unless the log level hides it.
     func warn(_ message: String) { LogLevel.warning.logLine(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
+
+    /// Prints on stderr what the command is doing, unless the log level hides it.
+    func report(_ message: String) { LogLevel.notice.logLine(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
 }

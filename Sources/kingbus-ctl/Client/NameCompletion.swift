@@ -22,6 +22,8 @@ enum NameCompletion {
         ask("/v1/users", words) { answer throws(ClusterError) in try answer.decoded(UsersAnswer.self).users.map(\.name) }
     }
 
+    static let clusters: @Sendable ([String], Int, String) -> [String] = { _, _, _ in KnownClusters().names }
+
     private typealias Names = @Sendable (AdminClient.Answer) throws(ClusterError) -> [String]
 
     private final class Found: Sendable {

@@ -52,12 +52,3 @@ extension ClusterError {
         self.init(code, "\(error.endpoint): \(error.reason)", hint: error.hint)
     }
 }
-
-/// Text in SQL statements.
-enum SQLText {
-    /// A string with quotes. The session must not have the SQL mode NO_BACKSLASH_ESCAPES.
-    static func quoted(_ text: String) -> String { "'\(text.replacing("\\", with: "\\\\").replacing("'", with: "''"))'" }
-
-    /// A name between backticks.
-    static func identifier(_ name: String) -> String { "`\(name.replacing("`", with: "``"))`" }
-}

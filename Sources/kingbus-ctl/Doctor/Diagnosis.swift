@@ -61,10 +61,7 @@ extension Diagnosis.Finding {
             guard facts.release >= ServerVersion(8, 0, 11) else { break }
             remedy = Remedy(["SET PERSIST_ONLY \(found.name) = ON"], remark: "Then restart the server.")
         case "plugin_load_add" where role == .upstream:
-            let name = facts.release >= ServerVersion(8, 0, 26) ? "source" : "master"
-            remedy = Remedy(
-                ["INSTALL PLUGIN rpl_semi_sync_\(name) SONAME 'semisync_\(name).so'"],
-                remark: "Then let Kingbus connect again (kingbus-ctl upstream stop, and start), and run this command once more.")
+            remedy.remark = "Then let Kingbus connect again (kingbus-ctl upstream stop, and start), and run this command once more."
         case "rpl_semi_sync_source_wait_point": break
         case let name where name.hasPrefix("rpl_semi_sync_") && facts.semiSyncReplicas == 0:
             // All commits would wait, and no replica could acknowledge them.

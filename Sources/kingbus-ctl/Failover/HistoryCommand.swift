@@ -38,7 +38,7 @@ extension HistoryAnswer {
         for event in events {
             var message = event.message
             if event.kind.rawValue == HistoryEvent.Kind.promoted.rawValue, let seconds = event.seconds {
-                message += "; the change took \(Wording.seconds(seconds))"
+                message += "; \(Wording.seconds(seconds)) after the change began"
             }
             if let failure = event.hookFailure { message += "; the hook has failed: \(failure)" }
             table.add([event.time, "\(event.kind)", event.by ?? Wording.absent, message])

@@ -89,7 +89,7 @@ struct RecoveryPlan {
         let errant = all.subtracting(acceptedErrant)
         guard !errant.isEmpty else { return }
         let cause =
-            errant.committed(by: server.facts.serverUUID).isEmpty
+            errant.committed(at: server.facts.serverUUID).isEmpty
             ? "they are in the backup: another server has committed them, for example a replica while mysqldump ran there"
             : "this server has committed them; if a client or a scheduled event has written there, restore the backup again, and start it"
                 + " with --super-read-only; MySQL itself commits one at the first use of a MEMORY table"
@@ -210,7 +210,7 @@ struct RecoveryPlan {
     /// The server's transactions that it must not have. Without a cut, it also gets what the primary commits in the meantime.
     func surplus(in executed: GTIDSet) -> GTIDSet {
         let surplus = executed.subtracting(goal).subtracting(acceptedErrant.intersection(server.facts.executed))
-        return before == nil ? surplus.committed(by: server.facts.serverUUID) : surplus
+        return before == nil ? surplus.committed(at: server.facts.serverUUID) : surplus
     }
 }
 

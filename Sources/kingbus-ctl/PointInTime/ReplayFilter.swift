@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 
 /// The part of the data that a recovery changes.
 ///

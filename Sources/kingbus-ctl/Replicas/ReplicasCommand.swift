@@ -34,7 +34,7 @@ enum ReplicaTable {
         for replica in replicas {
             table.add(
                 [
-                    "\(replica.id)", replica.node, replica.user, replica.address, "\(replica.serverID)", "\(replica.state)",
+                    replica.name ?? "\(replica.id)", replica.node, replica.user, replica.address, "\(replica.serverID)", "\(replica.state)",
                     replica.sentGTID ?? Wording.absent, lag(of: replica),
                 ] + (hasTimes ? [replica.since ?? Wording.absent] : []))
         }

@@ -60,12 +60,7 @@ struct RetentionCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             if let warning = retainBytes?.amount?.warning(asLimit: "--retain-bytes") { warn(warning) }
             let change = RetentionChange(retainBytes: retainBytes, retainAge: retainAge, segmentSize: segmentSize)
-            var most: PurgeAnswer?
-            for request in change.purges {
-                let plan = try await client.post("/v1/purge", request).decoded(PurgeAnswer.self)
-                if plan.segments > most?.segments ?? 0 { most = plan }
-            }
-            if let most {
+            if let most = try await change.largestPurge(client) {
                 let purge = "Purges \(most.summary) on all nodes now, and more as the log grows"
                 guard try confirmation.allows(purge, connection.output) else { return .success }
             } else if confirmation.dryRun {
@@ -80,6 +75,16 @@ struct RetentionCommand: AsyncParsableCommand {
 }
 
 extension RetentionChange {
+    /// What the new limits would purge at once; nil for nothing.
+    func largestPurge(_ client: AdminClient) async throws(ClusterError) -> PurgeAnswer? {
+        var most: PurgeAnswer?
+        for request in purges {
+            let plan = try await client.post("/v1/purge", request).decoded(PurgeAnswer.self)
+            if plan.segments > most?.segments ?? 0 { most = plan }
+        }
+        return most
+    }
+
     /// Purges with the same limits, to ask beforehand what they would delete.
     var purges: [PurgeRequest] {
         let bytes = retainBytes?.amount.map { PurgeRequest(keepBytes: $0, dryRun: true) }

@@ -12,6 +12,7 @@ struct ServersCommand: AsyncParsableCommand {
             EXAMPLES
               kingbus-ctl servers add db1 mysql://kingbus@db1
               kingbus-ctl servers add db2 mysql://kingbus@db2 --priority 50
+              kingbus-ctl servers add db4 mysql://kingbus@db4 --clone --login root
               kingbus-ctl servers list
             """,
         subcommands: [List.self, Add.self, Remove.self, Rejoin.self, ErrantCommand.self, AdoptCommand.self, TrimCommand.self]
@@ -35,72 +36,15 @@ struct ServersCommand: AsyncParsableCommand {
         }
     }
 
-    struct Add: CtlCommand {
-        static let configuration = CommandConfiguration(
-            abstract: "Registers a server, or changes the address, password, priority or zone of one.",
-            discussion: """
-                The leader asks the server whether it could become the primary, and refuses it if not. It also runs SET PERSIST_ONLY \
-                super_read_only = ON there: after each restart, the server accepts no writes until Kingbus allows them. If the server is a \
-                replica that waits for ACKs, that is switched off.
-
-                The password is taken from the same places as for upstream set.
-
-                EXAMPLES
-                  kingbus-ctl servers add db1 mysql://kingbus@db1 --password-file kingbus.password
-                  kingbus-ctl servers add reports mysql://kingbus@db9 --priority 0
-                """
-        )
-
-        @OptionGroup var connection: ConnectionOptions
-
-        @Argument(help: "A name for the server: letters, digits, and any of - _ .")
-        var name: String
-
-        @Argument(help: ArgumentHelp("The server, as mysql://user@host:port?ssl-mode=required.", valueName: "url"))
-        var url: String
-
-        @Option(
-            help: ArgumentHelp(
-                "Of the servers that can become the primary, the one with the highest number does; 0 for never. (default: 100)",
-                valueName: "number"))
-        var priority: UInt64?
-
-        @Option(
-            help: ArgumentHelp(
-                "Where the server runs, such as a data centre. Servers in the primary's zone come before others, whatever their priority. An empty text removes it.",
-                valueName: "name"))
-        var zone: String?
-
-        @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
-        var passwordFile: String?
-
-        func validate() throws {
-            do throws(ClusterError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
-        }
-
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let server = try UpstreamURLs(parsing: [url])
-            var addition = ServerAddition(
-                name: name, url: server.urls[0], password: try server.password(file: passwordFile, connection.logLevel), priority: priority)
-            addition.zone = zone
-            let answer = try await client.post("/v1/servers", addition)
-            try print(answer) { () throws(ClusterError) in
-                let problems = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.problems ?? []
-                return "\(name) is registered\n" + problems.map { "to do: \($0)\n" }.joined()
-            }
-            return .success
-        }
-    }
-
     struct Remove: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes a server from the list.",
+            abstract: "Removes a server from the list. To end the use of Kingbus, see kingbus-ctl leave.",
             discussion: """
-                The server itself is not changed: it still starts read-only, and the primary also without replicating. To end that, run there \
-                RESET PERSIST super_read_only, and RESET PERSIST IF EXISTS skip_replica_start.
+                Kingbus takes back the settings that it has saved at the server, and prints what stays. A replica still replicates from the \
+                nodes. A former primary that is not a replica again goes on starting read-only.
 
-                The primary can only be removed as the last server. The cluster then continues to read from it. After a restart, its commits \
-                wait for the cluster only if you have run SET PERSIST rpl_semi_sync_source_enabled = ON there.
+                The primary can only be removed as the last server. The cluster then continues to read from it, and its commits still wait \
+                for the cluster. Load balancers that ask the nodes refuse a server that is removed.
 
                 EXAMPLES
                   kingbus-ctl servers remove db3
@@ -108,25 +52,25 @@ struct ServersCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var connection: ConnectionOptions
-        @OptionGroup var confirmation: NoConfirmation
+
+        @Flag(help: "Do not ask. The command asks only on a terminal, and only for the primary.")
+        var yes = false
 
         @Argument(help: "The server.")
         var name: String
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             let servers = try await client.get("/v1/servers").decoded(ServersAnswer.self).servers
-            guard servers.contains(where: { $0.name == name }) else {
+            guard let server = servers.first(where: { $0.name == name }) else {
                 throw ClusterError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
             }
-            let answer = try await client.delete("/v1/servers/\(AdminClient.encoded(pathPart: name))")
-            try print(answer) {
-                let waiting =
-                    "its commits wait for the cluster after a restart only if you run there: SET PERSIST rpl_semi_sync_source_enabled = ON"
-                return "\(name) removed; after a restart it is still read-only, until you run there: RESET PERSIST super_read_only\n"
-                    + (servers.count == 1 ? waiting + "\n" : "")
-                    + (servers.contains { $0.name == name && $0.standing != .member }
-                        ? "it was not back as a replica yet, so its offline mode may be on and its events off; a restart of it ends both\n"
-                        : "")
+            if servers.count == 1, !yes, Terminal.canAsk {
+                try Confirmation.ask(
+                    "Load balancers that ask the nodes will refuse \(name), and its commits will still wait for the cluster")
+            }
+            let notes = try await client.remove(server, isLast: servers.count == 1)
+            try print(try await client.get("/v1/servers")) {
+                "\(client.clusterName.map { "\($0): " } ?? "")\(name) removed\n" + notes.map { $0 + "\n" }.joined()
             }
             return .success
         }
@@ -151,8 +95,10 @@ struct ServersCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             let answer = try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/rejoin")
             try print(answer) { () throws(ClusterError) in
-                try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.standing == .member
-                    ? "\(name) replicates, or is the primary\n" : "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n"
+                let server = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }
+                guard server?.standing != .member else { return "\(name) replicates, or is the primary\n" }
+                guard server?.version == nil else { return "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n" }
+                return "\(name) may rejoin, but Kingbus gets no answer from it; if it was set up again, use servers add --clone\n"
             }
             return .success
         }

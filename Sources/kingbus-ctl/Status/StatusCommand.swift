@@ -18,6 +18,7 @@ struct StatusCommand: RepeatedCommand {
             EXAMPLES
               kingbus-ctl status
               kingbus-ctl status --watch
+              kingbus-ctl status --all
               kingbus-ctl status --admin http://n1:8707,http://n2:8707 --output json
 
             EXIT CODES
@@ -30,6 +31,24 @@ struct StatusCommand: RepeatedCommand {
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
+
+    @Flag(help: "Print one line for each cluster that -c knows.")
+    var all = false
+
+    func validate() throws {
+        guard !all || repetition.interval == nil && connection.cluster == nil && connection.admin == nil else {
+            throw ValidationError("--all cannot be combined with --watch, --cluster or --admin")
+        }
+    }
+
+    func run() async throws {
+        guard all else { return try await runWithCluster() }
+        try await exitAfter { () async throws(ClusterError) in
+            let lines = try await ClusterLine.all(connection)
+            try print(result: lines) { ClusterLine.text(lines) }
+            return lines.allSatisfy { $0.state == "healthy" } ? .success : .degraded
+        }
+    }
 
     func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
         let deadline = ContinuousClock.now + Self.takeoverTime

@@ -28,7 +28,7 @@ struct StatusText {
     }
 
     private var summary: String {
-        var table = Table(["cluster", status.clusterID ?? Wording.absent])
+        var table = Table(["cluster", status.clusterName.map { "\($0) (\(status.clusterID ?? ""))" } ?? status.clusterID ?? Wording.absent])
         table.add(["answered by", "\(status.node) (version \(status.version))"])
         if let level = status.featureLevel { table.add(["version", Releases.text(status.members, featureLevel: level)]) }
         table.add(["leader", "\(status.leader ?? "none"), term \(status.term)"])
@@ -50,7 +50,9 @@ struct StatusText {
         }
         var words = ["\(upstream.state), \(upstream.port.map { "\(HostPort(host: host, port: $0))" } ?? "\(host):\(Wording.absent)")"]
         // Without a connection, the node does not know whether commits wait for it.
-        if upstream.state == .running { words.append(upstream.semiSync ? "semi-sync" : "no semi-sync") }
+        if upstream.state == .running {
+            words.append(upstream.listens == true ? "only listens" : upstream.semiSync ? "semi-sync" : "no semi-sync")
+        }
         if let bytes = upstream.lagBytes { words.append("behind by \(Wording.bytes(bytes))") }
         if let seconds = upstream.lagSeconds { words.append(Wording.seconds(seconds)) }
         var rows = [("upstream", words.joined(separator: ", "))]

@@ -23,7 +23,9 @@ struct TopText {
     private var summary: [String] {
         let status = view.status
         if let seconds = view.silentSeconds {
-            return ["cluster \(status.clusterID ?? Wording.absent): \(palette.bad("no node has answered for \(Int(seconds)) s"))"]
+            return [
+                "cluster \(status.clusterName ?? status.clusterID ?? Wording.absent): \(palette.bad("no node has answered for \(Int(seconds)) s"))"
+            ]
         }
         var table = Table(["leader", "\(status.leader ?? "none"), term \(status.term)"])
         table.add(["log", "committed to \(status.commitIndex), \(Wording.rate(view.transactionsPerSecond))"])
@@ -35,7 +37,7 @@ struct TopText {
             table.add(["changed", "\(change.time): \(change.message)" + (change.cause.map { " (\($0))" } ?? "")])
         }
         let state = view.outcome == .success ? palette.good("healthy") : palette.bad("degraded")
-        return ["cluster \(status.clusterID ?? Wording.absent): \(state)"] + table.lines
+        return ["cluster \(status.clusterName ?? status.clusterID ?? Wording.absent): \(state)"] + table.lines
     }
 
     /// `db2 is next; automatic after 3 s`. The reason for a pause comes last, because a narrow window cuts it.
@@ -82,12 +84,20 @@ struct TopText {
     /// The MySQL servers, and below them what is in maintenance, and what is wrong.
     private func servers(columns: Int) -> [String] {
         guard !view.servers.isEmpty else { return [] }
-        var table = Table(["SERVER", "ROLE", "LAG", "MISSING", "VERSION", "PRIORITY", "ZONE", "ADDRESS"])
-        for server in view.servers {
-            table.add([
+        let heading = ["SERVER", "ROLE", "LAG", "MISSING", "VERSION", "PRIORITY", "ZONE", "ADDRESS"]
+        let rows = view.servers.map { server in
+            [
                 server.name, ServerTable.role(of: server), ServerTable.lag(of: server), ServerTable.missing(at: server),
                 server.version ?? Wording.absent, "\(server.priority)", server.zone ?? Wording.absent, server.address,
-            ])
+            ]
+        }
+        var table = Table(heading)
+        // A narrow window loses the less important columns, and not the address.
+        for omitted in [[], [6], [6, 4], [6, 4, 5]] {
+            func kept(_ row: [String]) -> [String] { row.indices.filter { !omitted.contains($0) }.map { row[$0] } }
+            table = Table(kept(heading))
+            for row in rows { table.add(kept(row)) }
+            if table.lines.allSatisfy({ $0.count <= columns }) { break }
         }
         let maintenance = (view.status.maintenance ?? []).map(\.line)
         let problems = ServerTable(servers: view.servers, alerts: view.status.alerts).problems

@@ -6,7 +6,7 @@ struct UpstreamCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upstream",
         abstract: "Shows or changes the MySQL server that the cluster reads the binlog from.",
-        subcommands: [Show.self, Set.self, Switch.self, Start.self, Stop.self, Skip.self]
+        subcommands: [Show.self, Set.self, Switch.self, Start.self, Stop.self, Skip.self, Acknowledge.self]
     )
 
     struct Show: CtlCommand {
@@ -87,6 +87,39 @@ struct UpstreamCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             try print(try await client.post("/v1/upstream/start")) { "upstream started\n" }
+            return .success
+        }
+    }
+
+    struct Acknowledge: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Decides whether the cluster acknowledges the commits of a semi-synchronous upstream, or only listens.",
+            discussion: """
+                A new cluster only listens if its upstream has other semi-synchronous replicas. With on, one acknowledgement of the cluster is \
+                enough for a commit, so these replicas may lack it. servers add also switches this on.
+
+                EXAMPLES
+                  kingbus-ctl upstream acknowledge on
+                """
+        )
+
+        enum Switch: String, ExpressibleByArgument, CaseIterable { case on, off }
+
+        @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
+
+        @Argument(help: "on or off.")
+        var state: Switch
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let change =
+                state == .on
+                ? "Acknowledges commits; the upstream then reports them although its other replicas may lack them"
+                : "Acknowledges no more commits; they wait for the upstream's other semi-synchronous replicas, also if there are none"
+            guard try confirmation.allows(change, connection.output) else { return .success }
+            try print(try await client.put("/v1/upstream/acknowledge", AcknowledgeChange(enabled: state == .on))) {
+                state == .on ? "the cluster acknowledges commits\n" : "the cluster only listens\n"
+            }
             return .success
         }
     }

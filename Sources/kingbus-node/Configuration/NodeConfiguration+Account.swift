@@ -37,8 +37,12 @@ extension NodeConfiguration {
             """)
     }
 
-    /// Logs that `--server-id` and `--server-uuid` have no effect, if the cluster was created with other values.
+    /// Logs that `--cluster-name`, `--server-id` and `--server-uuid` have no effect, if the cluster was created with other values.
     func logIgnoredIdentity(_ state: LogState, _ logger: Logger) {
+        if let clusterName, clusterName != state.settings.name {
+            let name = state.settings.name.isEmpty ? "has no name; give it one with kingbus-ctl apply" : "is \(state.settings.name)"
+            logger.notice("--cluster-name \(clusterName) is ignored: the cluster \(name)")
+        }
         if let serverID, serverID != state.serverID {
             logger.notice("--server-id \(serverID) is ignored: the cluster was created with \(state.serverID)")
         }

@@ -18,6 +18,8 @@ struct NodeConfiguration: Sendable {
 
     var name: String
     var dataDirectory: String
+    /// Nil if the option was not given.
+    var clusterName: String?
     var peerListen: HostPort
     var peerAdvertise: HostPort
     var mysqlListen: HostPort

@@ -22,6 +22,7 @@ enum Bootstrap {
             retainAge: configuration.retainAge)
         settings.keyCheck = try sealer.makeKeyCheck()
         settings.featureLevel = level
+        settings.name = configuration.clusterName ?? ""
         try fill(&settings, configuration, sealer)
         do { try settings.checkLevel() } catch {
             throw NodeError("\(error); upgrade them, or start without it and set it later with kingbus-ctl upstream set", exitCode: 64)

@@ -31,6 +31,31 @@ extension IntegrationTests {
             try await servers.wait(for: ["KingbusNoLeader"], since: healthy)
         }
 
+        @Test("of two clusters in one job, the one without a leader is reported, and a new primary is not a lost replica")
+        func twoClusters() async throws {
+            func scrape(_ samples: [String: Double]) -> Scrape { Scrape(samples: samples) }
+            func series(_ name: String, _ cluster: String, _ more: String = "") -> String {
+                "\(name){job=\"kingbus\",instance=\"\(cluster)1\"\(name == "up" ? "" : ",cluster=\"\(cluster)\"")\(more)}"
+            }
+            let reader = series("kingbus_replica_connections", "shop", #",user="u",server_uuid="s""#)
+            let shop = [
+                series("up", "shop"): 1.0, series("kingbus_leader", "shop"): 1, series("kingbus_primary_epoch", "shop"): 1, reader: 1,
+                series("kingbus_server_info", "shop", #",server="db2",server_uuid="s""#): 1,
+            ]
+            let both = shop.merging([series("up", "blog"): 1, series("kingbus_leader", "blog"): 1]) { $1 }
+            for blog in [[series("up", "blog"): 1.0, series("kingbus_leader", "blog"): 0], [series("up", "blog"): 0]] {
+                let fired = try await Promtool.alerts(after: [.held(scrape(both)), .held(scrape(shop.merging(blog) { $1 }))])
+                #expect(
+                    fired["KingbusNoLeader"]?.contains("blog: No node leads") == true && fired["KingbusNoLeader"]?.contains("shop") == false
+                )
+            }
+            let changes = [
+                reader: 0.0, series("kingbus_primary_epoch", "shop"): 2, series("kingbus_alerts", "shop", #",code="primary_stuck""#): 1,
+            ]
+            let fired = try await Promtool.alerts(after: [.held(scrape(both)), .held(scrape(both.merging(changes) { $1 }), minutes: 15)])
+            #expect(fired.keys.sorted() == ["KingbusCannotWrite", "KingbusPrimaryReplaced"])
+        }
+
         @Test("an upstream that is stopped is reported")
         func upstreamStops() async throws {
             let servers = try Site.current

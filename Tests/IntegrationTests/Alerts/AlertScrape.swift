@@ -7,6 +7,8 @@ struct Scrape: Sendable {
     /// Seconds since 1970.
     let time: Double
 
+    init(samples: [String: Double]) { (self.samples, time) = (samples, 0) }
+
     /// Asks all nodes at the same time. A node that does not answer has only the sample `up`.
     init(of nodes: [NodeProcess]) async {
         let answers = await withTaskGroup(of: (String, String?).self, returning: [(String, String?)].self) { group in

@@ -10,6 +10,8 @@ extension IntegrationTests {
         private static let notTried = [
             "too_many_servers": "it needs 33 servers",
             "members_too_old": "it needs a node of an older release",
+            "lacks_transactions": "the suite about joining and leaving tries it",
+            "not_replicating": "the suite about joining and leaving tries it",
         ]
 
         /// Servers that cannot be registered.

@@ -14,7 +14,7 @@ import Synchronization
 
 /// A made-up node for tests of the admin server. It records the changes that it is asked for.
 final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBackend, UpstreamBackend, RetentionBackend, ConsumersBackend,
-    UsersBackend, ArchiveBackend, MetricsBackend, ProbesBackend
+    UsersBackend, ArchiveBackend, MetricsBackend, ProbesBackend, ClusterBackend
 {
     private let changes = Mutex<[String]>([])
     private let asked = Mutex<[ChangeOrigin]>([])
@@ -124,6 +124,18 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
         return AdminSamples.upstream
     }
 
+    func setAcknowledging(_ change: AcknowledgeChange) -> UpstreamAnswer {
+        note("acknowledge \(change.enabled)")
+        return AdminSamples.upstream
+    }
+
+    func clusterAnswer() -> ClusterAnswer { ClusterAnswer(id: "c1", name: "shop") }
+
+    func nameCluster(_ naming: ClusterNaming) -> ClusterAnswer {
+        note("name \(naming.name)")
+        return clusterAnswer()
+    }
+
     func skipTransactions(_ skip: UpstreamSkip) throws(AdminError) -> UpstreamAnswer {
         note("skip \(try skip.transactions)\(skip.force == true ? " by force" : "")")
         return AdminSamples.upstream
@@ -225,7 +237,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
         AdminRoutes(
             leader: self, status: self, log: self, members: self, upstream: self, servers: self, errant: self, balancers: self,
             failover: self, retention: self, consumers: self, users: self, archive: self, drill: self, controls: self, metrics: self,
-            probes: self)
+            probes: self, cluster: self, handover: self)
     }
 
     func server(listen: HostPort = HostPort(host: "127.0.0.1", port: 0), tokens: AdminTokens = AdminTokens()) -> AdminServer {

@@ -22,6 +22,7 @@ enum AdminSamples {
         var answer = plainServers
         (answer.next, answer.settings, answer.maintenance) = ("db2", failoverSettings, maintenance.maintenance)
         (answer.servers[0].zone, answer.servers[0].isCandidate) = ("east", false)
+        answer.servers[0].url = "mysql://k@db1:3306"
         return answer
     }()
 
@@ -104,6 +105,7 @@ enum AdminSamples {
         var answer = plainStatus
         answer.maintenance = []
         (answer.warnings, answer.members[0].zone) = (["w"], "east")
+        (answer.clusterName, answer.upstream.listens) = ("shop", true)
         answer.archive = archive
         answer.drill = AdminFixture().drillAnswer()
         answer.replicas[0].name = "db2"

@@ -4,7 +4,9 @@ import Hummingbird
 @testable import NodeAdmin
 
 /// The registered servers of the made-up node: db1 is the primary, and every other one a replica that is 5 seconds behind.
-extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend {
+extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend, HandoverBackend {
+    func prepareServer(_ name: String, _ preparation: ServerPreparation) -> HandoverAnswer { HandoverAnswer() }
+    func giveBack(_ name: String, _ leaving: ServerLeaving) -> HandoverAnswer { HandoverAnswer() }
     func serversAnswer() -> ServersAnswer { AdminSamples.servers }
 
     func addServer(_ addition: ServerAddition) -> ServersAnswer {

@@ -24,6 +24,7 @@ struct ControlRules {
         switch action {
         case .perform(let task, let name):
             let standing = settings[task.owner(at: name)]?.standing
+            if settings[name]?.isLeaving == true, task != .endEarlierTask { return "\(name) is being given back: \(task.name)" }
             if task == .fence && standing == .fenced || task == .endEarlierTask { return nil }
             if isInMaintenance(name), primary.step != .leaving || primary.server != name {
                 return "\(name) is in maintenance: \(task.name)"
@@ -39,6 +40,7 @@ struct ControlRules {
             let count = automaticChanges.count { $0 + 3600 > now }
             return count >= settings.policy.maxPerHour ? "the primary is replaced after \(count) changes within an hour" : nil
         case .change(.choose(let name)):
+            if settings[name]?.isLeaving == true { return "\(name) is chosen while it is being given back" }
             if primary.cause == .adoption, name != primary.target { return "\(name) is chosen while \(primary.target) is adopted" }
             if primary.cause.isAutomatic, !settings.policy.crossesZones, name != primary.target, let zone = settings[primary.former]?.zone,
                 !zone.isEmpty, settings[name]?.zone != zone
@@ -96,6 +98,11 @@ extension FailoverSabotage {
                 server.zone = ""
                 settings.register(server, at: 0)
             }
+            view.settings = settings.failover
+        case .ignoresLeaving:
+            var settings = ClusterSettings(segmentSize: 0)
+            settings.failover = view.settings
+            for server in view.settings.servers { _ = settings.setLeaving(false, of: server.name) }
             view.settings = settings.failover
         case .crossesZones: view.settings.policy.crossesZones = true
         case .ignoresHourlyLimit: view.settings.policy.maxPerHour = 60

@@ -58,4 +58,6 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresBackups
     /// An automatic failover leaves the zone although a person has forbidden that.
     case crossesZones
+    /// A server that is being given back is still changed or chosen.
+    case ignoresLeaving
 }

@@ -545,6 +545,7 @@ final class FailoverSimulation {
         guard !isHealed else { return }
         later(draw(5_000_000...40_000_000)) { $0.beginMaintenance() }
         guard hasLeader, settings.featureLevel >= .five else { return }
+        if settings.featureLevel >= .six, chance(25) { return beginLeaving() }
         let name = chance(50) ? "" : servers[Int.random(in: servers.indices, using: &random)].name
         let maintenance = Maintenance(
             server: name, since: wallClock, until: wallClock + draw(1_000_000...20_000_000) / wallSecond, reason: "work",
@@ -555,6 +556,14 @@ final class FailoverSimulation {
             settings.failover.begin(maintenance)
             return true
         }
+    }
+
+    /// A person begins to give a replica back, is interrupted, and registers it again later.
+    private func beginLeaving() {
+        let name = servers[Int.random(in: servers.indices, using: &random)].name
+        guard settings.failover[name]?.standing == .member, commit(by: "ann", { $0.setLeaving(true, of: name) }) else { return }
+        note("\(name) is being given back")
+        later(draw(1_000_000...20_000_000)) { $0.commit(by: "ann") { $0.setLeaving(false, of: name) } }
     }
 
     /// The primary is cut off, and a person makes a replica writable and asks Kingbus to adopt it.

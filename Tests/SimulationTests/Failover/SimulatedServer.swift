@@ -248,7 +248,7 @@ final class SimulatedServer {
         switch task {
         case .open: (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
         case .restoreWaiting: if !isReadOnly { (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false) }
-        case .endEarlierTask, .restorePrimary, .enableEvents: break
+        case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents: break
         case .endLocks: hasBackupLock = false
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true

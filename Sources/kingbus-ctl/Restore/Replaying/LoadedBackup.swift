@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 
 /// What a loaded backup has and lacks. A dump may have only some tables, and the replay must then leave out the others.
 struct LoadedBackup {

@@ -1,5 +1,6 @@
 import BinlogInput
 import ClusterAPI
+import MySQLClient
 
 /// What statements of the log need on a new server, and a dump does not give it.
 extension SQLSession {

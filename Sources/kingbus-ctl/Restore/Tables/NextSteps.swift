@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 
 /// What became of a restored table in production, and the statements that bring its rows back there. The command runs none of them.
 struct NextSteps: Encodable {

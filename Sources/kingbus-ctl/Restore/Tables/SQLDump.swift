@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import Terminal
 
 /// The file of `--dump`: the statements that `--into` would run. It has no DROP, so it cannot replace a table.

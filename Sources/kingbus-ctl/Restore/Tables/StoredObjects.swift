@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import MySQLWire
 
 /// The triggers, routines, views and events of a server, as statements for the program mysql.

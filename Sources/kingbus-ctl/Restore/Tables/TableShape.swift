@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import MySQLWire
 
 /// The definition of a table, as far as it is needed to copy and to compare its rows.

@@ -1,31 +1,33 @@
-import ClusterAPI
 import Common
-import MySQLClient
 import MySQLWire
 
 /// A MySQL server that is to replicate from the cluster.
-struct ReplicaServer {
+package struct ReplicaServer: Sendable {
     /// A source in the list of MySQL's automatic failover.
-    struct Source: Hashable {
-        var address: HostPort
-        var weight: Int
+    package struct Source: Hashable, Sendable {
+        package var address: HostPort
+        package var weight: Int
+
+        package init(address: HostPort, weight: Int) { (self.address, self.weight) = (address, weight) }
     }
 
-    var facts: ObservedServer
+    package var facts: ObservedServer
     /// The sources in the list of MySQL's automatic failover.
-    var sources: [Source] = []
+    package var sources: [Source] = []
     /// The `server_uuid` of each replica that reads from it.
-    var replicas: Set<String> = []
+    package var replicas: Set<String> = []
     /// The replication filters of a server without a source, by the names of their options. They apply as soon as it has one.
-    var waitingFilters: [String: String] = [:]
+    package var waitingFilters: [String: String] = [:]
+
+    package init(facts: ObservedServer) { self.facts = facts }
 
     /// The threads of the default channel that run, as `START REPLICA` names them.
-    var runningThreads: [String] {
+    package var runningThreads: [String] {
         (facts.channel?.isReceiving == true ? ["IO_THREAD"] : []) + (facts.channel?.isApplying == true ? ["SQL_THREAD"] : [])
     }
 
     /// What will be wrong with it when it replicates.
-    var findings: [Finding] {
+    package var findings: [Finding] {
         var attached = facts
         if facts.channel == nil {
             var channel = ReplicationChannel()
@@ -36,8 +38,13 @@ struct ReplicaServer {
         return attached.findings(for: .replica)
     }
 
+    /// Why a server with transactions of its own, and with ``replicas``, must not be changed, as a clause.
+    package var otherPrimaryReason: String {
+        "it looks like the primary of another replica set: \(replicas.count) \(replicas.count == 1 ? "replica reads" : "replicas read") from it"
+    }
+
     /// What a person can do if it cannot apply a transaction. Its settings are the first suspects.
-    var hintForStoppedApplier: String {
+    package var hintForStoppedApplier: String {
         let causes = findings.filter { $0.levels[.replica] != .advice }
         guard !causes.isEmpty else {
             return "correct that there and start its replication again, or copy the data again from another replica"
@@ -48,8 +55,11 @@ struct ReplicaServer {
 
 extension ReplicaServer {
     /// Asks the server. Nothing is changed there.
-    init(of connection: MySQLConnection) throws(ClientError) {
-        facts = try ObservedServer(of: connection)
+    package init(of connection: MySQLConnection) throws(ClientError) { try self.init(ObservedServer(of: connection), over: connection) }
+
+    /// Asks the server for the rest.
+    package init(_ facts: ObservedServer, over connection: MySQLConnection) throws(ClientError) {
+        self.init(facts: facts)
         guard !facts.release.isMariaDB else {
             throw ClientError(
                 .unsupported, at: connection.endpoint, "MariaDB cannot replicate from Kingbus, because its GTIDs are different")
@@ -87,7 +97,7 @@ extension ReplicaServer {
 extension MySQLConnection {
     /// The transaction and the error of the worker that has stopped a channel; nil if the server does not report it, as before MySQL 5.7.
     /// With several workers, `SHOW REPLICA STATUS` only refers to it.
-    func workerFailure(on channel: String) -> (gtid: String, number: Int, message: String)? {
+    package func workerFailure(on channel: String) -> (gtid: String, number: Int, message: String)? {
         // MySQL 5.7 finds no row of a stopped worker if the statement selects and sorts them.
         guard let rows = try? query("SELECT * FROM performance_schema.replication_applier_status_by_worker") else { return nil }
         func text(_ row: Int, _ column: String) -> String { rows.text(row: row, column: column) ?? "" }
@@ -100,7 +110,7 @@ extension MySQLConnection {
 
 extension ClientError {
     /// The message about a statement that may contain a password.
-    func failure(of statement: String) -> String {
+    package func failure(of statement: String) -> String {
         let name = statement.split(separator: " ").prefix(2).joined(separator: " ")
         // If a statement has a syntax error, the server's message repeats a part of the statement.
         return "\(endpoint): \(name) failed: \(code == .server(.syntax) ? "the server does not know a part of the statement" : reason)"
@@ -109,7 +119,7 @@ extension ClientError {
 
 extension GTIDSet {
     /// The transactions that the server with this `server_uuid` has committed first.
-    func committed(by serverUUID: String) -> GTIDSet {
+    package func committed(at serverUUID: String) -> GTIDSet {
         var own = GTIDSet()
         for entry in entries where "\(entry.source)" == serverUUID {
             for range in entry.ranges { own.insert(source: entry.source, tag: entry.tag, range: range) }

@@ -1,0 +1,30 @@
+import ClusterAPI
+import HTTPTypes
+
+/// Which cluster the node belongs to.
+package protocol ClusterBackend: Sendable {
+    /// This is asked for many requests, so it must not wait.
+    func clusterAnswer() -> ClusterAnswer
+    func nameCluster(_ naming: ClusterNaming) async throws(AdminError) -> ClusterAnswer
+}
+
+extension AdminRoutes {
+    static func cluster(_ node: any ClusterBackend) -> [AdminRoute] {
+        [
+            .read("/v1/cluster", "The cluster's UUID and name.", node.clusterAnswer),
+            .change(.put, "/v1/cluster", "Gives the cluster a name, or another one.", body: node.nameCluster),
+        ]
+    }
+}
+
+extension ClusterAnswer {
+    /// - Parameter wanted: the name or the UUID of the cluster that a request is for.
+    /// - Throws: 409 if this is another cluster.
+    func check(wanted: String) throws(AdminError) {
+        guard wanted != name, wanted != id else { return }
+        throw AdminError(
+            .conflict, code: "other_cluster",
+            message: "this node belongs to the cluster \(shownName), and not to \(wanted.prefix(64))",
+            hint: "Correct the addresses." + (name == nil ? " If this is the right cluster, give it its name with kingbus-ctl apply." : ""))
+    }
+}

@@ -1,0 +1,91 @@
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NodeBase
+import NodeConsensus
+
+/// Takes servers over and gives them back, for a person. Each function may be called from any task, can be repeated after any of its
+/// statements, and throws a ``NodeError`` with the reason as a clause.
+extension Failover {
+    /// A replica stops only after the transaction that it applies.
+    private static let handoverTime = Duration.seconds(30)
+    /// How long the commits that wait for the cluster may need to end, and the leader to connect as a listener.
+    private static let drainTime = Duration.seconds(2)
+
+    /// - Parameter server: it need not be registered.
+    package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) {
+        guard !takeover.plugins.isEmpty || takeover.movesReplication else { return }
+        let login = nodeLogin()
+        try await change(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
+    }
+
+    /// Asks a registered server. Nothing is changed there.
+    package func survey(_ server: RegisteredServer) async throws(NodeError) -> ServerSurvey {
+        try await visit(server, within: .seconds(4)) { (target) throws(ServerTaskError) in try ServerSession(at: target).survey() }
+    }
+
+    /// Gives a replica the primary as its source.
+    ///
+    /// - Returns: why it cannot connect there, if so. It has the nodes as its source again then.
+    package func moveToPrimary(_ handback: Handback, at server: RegisteredServer, password: String) async throws(NodeError) -> String? {
+        guard let source = handback.source else { return nil }
+        let login = nodeLogin()
+        return try await change(server) { (session) throws(ServerTaskError) in
+            let replica = try session.survey().replica
+            do throws(ServerTaskError) {
+                try session.replicate(after: handback.timeout + source.statements(at: replica, password: password))
+                return nil
+            } catch {
+                guard let login, let now = try? session.survey() else { throw error }
+                try session.runTogether(["STOP REPLICA"] + login.statements(at: now.replica) + ["START REPLICA"])
+                return "\(error.reason); it replicates from the nodes again"
+            }
+        }
+    }
+
+    /// Ends the primary's waiting for ACKs, unless its own replicas give them.
+    ///
+    /// - Returns: why that is not safe now, if so. Nothing is changed then.
+    package func endWaiting(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
+        try await change(server) { (session) throws(ServerTaskError) in
+            // MySQL reports all commits as done that wait when the switch goes off. So none may be stuck.
+            let (waiting, end) = (try session.gtidSet("gtid_owned"), ContinuousClock.now + Self.drainTime)
+            while try !session.gtidSet("gtid_owned").intersection(waiting).isEmpty {
+                guard .now < end, session.stopper.pause(milliseconds: 20) else { return "commits wait there, and do not end" }
+            }
+            try session.runTogether(handback.first)
+            return nil
+        }
+    }
+
+    /// Sets the variables and the saved settings back, and uninstalls the plugins.
+    ///
+    /// - Returns: why a plugin stays, if one does.
+    package func restore(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
+        try await change(server) { (session) throws(ServerTaskError) in
+            try session.run("SET SESSION lock_wait_timeout = 3")
+            try session.runTogether(handback.settings)
+            // The plugin of semi-synchronous replication is in use until the leader's former dump has ended.
+            let end = ContinuousClock.now + Self.drainTime
+            var now = try session.survey()
+            while !handback.plugins.isEmpty, now.facts.semiSyncReplicas > 0, .now < end, session.stopper.pause(milliseconds: 100) {
+                now = try session.survey()
+            }
+            do throws(ServerTaskError) {
+                try session.runTogether(handback.uninstalling(isSuperReadOnly: now.facts.isSuperReadOnly))
+                return nil
+            } catch { return "a plugin stays installed, which does no harm: \(error.reason)" }
+        }
+    }
+
+    private func change<Value: Sendable>(
+        _ server: RegisteredServer, _ body: @escaping @Sendable (ServerSession) throws(ServerTaskError) -> Value
+    ) async throws(NodeError) -> Value {
+        noteRequest(at: server.name, isRunning: true)
+        defer { noteRequest(at: server.name, isRunning: false) }
+        return try await visit(server, within: Self.handoverTime) { (target) throws(ServerTaskError) in
+            try ServerSession.change(target, body)
+        }
+    }
+}

@@ -1,0 +1,192 @@
+import Common
+import LogFormat
+import MySQLClient
+
+/// The statements that take back what Kingbus has changed at a server. It is a value without IO.
+///
+/// A server gets its own former settings back. If a failover has changed its role, those that follow the role come from a server that had
+/// this role before. Without any record, they get MySQL's defaults, and a replica stays read-only.
+package struct Handback: Sendable {
+    /// Runs first, at a primary: it ends the waiting for the cluster.
+    private(set) var first: [String] = []
+    /// The new source of a replica; nil if it stays at the nodes.
+    private(set) var source: FormerSettings.Channel?
+    /// Runs while the replication is stopped for ``source``.
+    private(set) var timeout: [String] = []
+    private(set) var settings: [String] = []
+    /// The plugins to uninstall. A server refuses that while one is in use.
+    private(set) var plugins: [String] = []
+    /// Each change as a phrase.
+    package private(set) var changes: [String] = []
+    /// What stays, and what a person should do.
+    package private(set) var warnings: [String] = []
+
+    private let survey: ServerSurvey
+    private let own: FormerSettings?
+    private let model: FormerSettings?
+    private let isPrimary: Bool
+    private var facts: ObservedServer { survey.facts }
+    private var switchName: String { facts.name(of: Requirement.semiSyncSwitch) }
+
+    /// - Parameters:
+    ///   - keepsReplication: whether only the saved settings are taken back.
+    ///   - user: the user that a replica logs in as at the primary; nil for its former one.
+    ///   - isAcknowledging: whether the cluster is among the semi-synchronous replicas of the primary now.
+    package init(
+        of server: RegisteredServer, _ survey: ServerSurvey, in cluster: ClusterSettings, keepsReplication: Bool, user: String? = nil,
+        isAcknowledging: Bool = true
+    ) {
+        self.survey = survey
+        (own, model) = (cluster.formerSettings(of: server.serverUUID), cluster.model(for: server))
+        isPrimary = cluster.failover.openPrimary?.name == server.name
+        var former = formerVariables()
+        if !keepsReplication { plugins = (own?.absentPlugins ?? []).filter(survey.plugins.contains) }
+        if isPrimary { removeChannel(&former) }
+        if keepsReplication {
+            former[ServerSurvey.timeoutVariable] = nil
+            warnings.append(
+                isPrimary
+                    ? "its commits still wait for the cluster, until it restarts. To end that now, run there: SET GLOBAL \(switchName) = OFF. "
+                        + "To keep it, run: SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
+                    : "it still replicates from the nodes, and stays read-only until it restarts")
+        } else if isPrimary {
+            endWaiting(&former, otherReplicas: facts.semiSyncReplicas - (isAcknowledging ? 1 : 0))
+        } else if let primary = cluster.failover.openPrimary {
+            replicate(from: primary, as: user)
+            timeout = former.removeValue(forKey: ServerSurvey.timeoutVariable).map { statements(ServerSurvey.timeoutVariable, $0) } ?? []
+        }
+        for name in ServerSurvey.roleVariables + [ServerSurvey.timeoutVariable, ServerSurvey.startVariable] {
+            guard let variable = former[name] else { continue }
+            // A person may have made the primary read-only.
+            let isKept = keepsReplication || name == ServerSurvey.startVariable || isPrimary && name.hasSuffix("read_only")
+            settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
+        }
+        // It has restarted in the middle of this.
+        if isPrimary, !keepsReplication, facts.isYetToBeOpened { settings.append("SET GLOBAL read_only = OFF") }
+        if !settings.isEmpty { changes.append("set its variables and its saved settings back") }
+        changes += plugins.map { "uninstall the plugin \($0)" }
+    }
+
+    /// All statements in their order, without semicolons and passwords.
+    package var script: [String] {
+        let change = source.map { ["STOP REPLICA"] + timeout + $0.statements(at: survey.replica, password: nil) + ["START REPLICA"] }
+        // The server may have restarted by the time that a person runs them.
+        return first + (isPrimary ? ["SET GLOBAL read_only = OFF"] : []) + (change ?? []) + settings
+            + uninstalling(isSuperReadOnly: !isPrimary && model?.variables["super_read_only"]?.value != "OFF")
+    }
+
+    /// The statements for ``plugins``. They come last, when the saved settings of the plugins are gone.
+    func uninstalling(isSuperReadOnly: Bool) -> [String] {
+        var facts = facts
+        facts.isSuperReadOnly = isSuperReadOnly
+        return facts.despiteReadOnly(plugins.map { "UNINSTALL PLUGIN \($0)" })
+    }
+
+    // MARK: - Variables
+
+    /// The wanted state of each variable that the server has. The value is `DEFAULT` if no other is known.
+    private mutating func formerVariables() -> [String: FormerSettings.Variable] {
+        var wanted: [String: FormerSettings.Variable] = [:]
+        for name in ServerSurvey.roleVariables {
+            guard var variable = model?.variables[name] else {
+                if !name.hasSuffix("read_only") || isPrimary { wanted[name] = .init(value: "DEFAULT") }
+                continue
+            }
+            // Its my.cnf was written for another role.
+            let option = own?.variables[name].flatMap { $0.isOption ? $0.value : nil }
+            if variable.persisted == nil, own != model, option != (variable.isOption ? variable.value : nil) {
+                variable.persisted = variable.value
+            }
+            wanted[name] = variable
+        }
+        // The option super_read_only also switches read_only on.
+        if isPrimary, wanted["super_read_only"]?.persisted == "OFF" { wanted["read_only"]?.persisted = "OFF" }
+        wanted[ServerSurvey.startVariable] = own?.variables[ServerSurvey.startVariable] ?? .init(value: "DEFAULT")
+        let isKingbusTimeout = facts.persisted?[facts.name(of: ServerSurvey.timeoutVariable)] == "\(NodeChannel.timeoutSeconds)"
+        wanted[ServerSurvey.timeoutVariable] =
+            own?.variables[ServerSurvey.timeoutVariable] ?? (isKingbusTimeout ? .init(value: "DEFAULT") : nil)
+        if model == nil {
+            let rest = isPrimary ? "it gets MySQL's defaults" : "it goes on starting read-only"
+            warnings.append("no settings of a \(isPrimary ? "primary" : "replica") from before Kingbus are known, so \(rest)")
+        } else if own?.wasPrimary != isPrimary {
+            warnings.append("it had another role before Kingbus; check that its my.cnf fits a \(isPrimary ? "primary" : "replica")")
+        }
+        return wanted.filter { facts[$0.key] != nil }
+    }
+
+    private func statements(_ name: String, _ variable: FormerSettings.Variable) -> [String] {
+        // The variables of a plugin end with it.
+        guard name.hasPrefix("rpl_semi_sync"), plugins.contains(ServerPlugin.semiSync.name) else {
+            return Self.statements(setting: name, to: variable, at: facts)
+        }
+        return Self.statements(saving: name, as: nil, at: facts)
+    }
+
+    /// The statements that give a variable a value and a saved value; none for nil.
+    static func statements(setting name: String, to variable: FormerSettings.Variable?, at facts: ObservedServer) -> [String] {
+        guard let variable else { return [] }
+        let value = facts[name] == variable.value ? [] : ["SET GLOBAL \(facts.name(of: name)) = \(variable.value)"]
+        return value + statements(saving: name, as: variable.persisted, at: facts)
+    }
+
+    private static func statements(saving variable: String, as value: String?, at facts: ObservedServer) -> [String] {
+        let name = facts.name(of: variable)
+        guard facts.persisted == nil || facts.persisted?[name] != value else { return [] }
+        return [value.map { "SET PERSIST_ONLY \(name) = \($0)" } ?? "RESET PERSIST IF EXISTS \(name)"]
+    }
+
+    // MARK: - The primary
+
+    /// A primary that starts the channel of its time as a replica is refused by the cluster.
+    private mutating func removeChannel(_ former: inout [String: FormerSettings.Variable]) {
+        guard facts.channel != nil else { return }
+        settings += survey.replica.statements(toList: [])
+        guard facts.grants?.has("RELOAD") == false else {
+            settings.append("RESET REPLICA ALL")
+            return changes.append("remove its settings for replication")
+        }
+        former[ServerSurvey.startVariable] = nil
+        warnings.append(
+            "it keeps its settings for replication, because Kingbus's user lacks RELOAD. Run there: RESET REPLICA ALL; "
+                + "RESET PERSIST IF EXISTS skip_replica_start")
+    }
+
+    private mutating func endWaiting(_ former: inout [String: FormerSettings.Variable], otherReplicas: Int) {
+        guard facts[Requirement.semiSyncSwitch] != nil else { return }
+        let awaited = former["rpl_semi_sync_source_wait_for_replica_count"].flatMap { Int($0.value) } ?? 1
+        if former[Requirement.semiSyncSwitch]?.value == "ON" {
+            guard otherReplicas < awaited else {
+                plugins.removeAll { $0 == ServerPlugin.semiSync.name }
+                return changes.append("let its commits wait for its own replicas, and no longer for the cluster")
+            }
+            former[Requirement.semiSyncSwitch] = .init(value: "OFF", persisted: "OFF")
+            warnings.append(
+                "semi-synchronous replication was on before Kingbus, and is off now, because too few replicas acknowledge commits. "
+                    + "Switch it on at the replicas, and then run there: SET PERSIST \(switchName) = ON")
+        }
+        first = ["SET GLOBAL \(switchName) = OFF"]
+        changes.append("let its commits no longer wait for the cluster")
+    }
+
+    // MARK: - A replica
+
+    private mutating func replicate(from primary: RegisteredServer, as user: String?) {
+        let former = own?.channel ?? model?.channel
+        let retries = facts.release >= ServerVersion(8, 1, 0) ? 10 : 86_400
+        let defaults = ["SOURCE_CONNECT_RETRY=60", "SOURCE_RETRY_COUNT=\(retries)", "SOURCE_HEARTBEAT_PERIOD=30"]
+        var channel = FormerSettings.Channel(source: primary.address, sourceUUID: "", user: user ?? "repl", options: defaults)
+        // A replica that was attached by hand had the nodes as its source.
+        if let former, !former.options.contains("SOURCE_RETRY_COUNT=1") {
+            (channel.user, channel.options) = (user ?? former.user, former.options)
+            if former.sourceUUID == primary.serverUUID {
+                // Replicas may reach the primary over another network than the nodes.
+                channel.source = former.source
+            } else {
+                // Without TLS, the first login at another server needs its key.
+                channel.options.removeAll { $0 == "GET_SOURCE_PUBLIC_KEY=0" && former.options.contains("SOURCE_SSL=0") }
+            }
+        }
+        source = channel
+        changes.append("let it replicate from \(primary.name) (\(channel.source)) as \(channel.user)")
+    }
+}

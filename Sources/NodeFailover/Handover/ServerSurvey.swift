@@ -1,0 +1,87 @@
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+
+/// Everything about a server that Kingbus changes when it takes the server over, or gives it back.
+package struct ServerSurvey: Sendable {
+    /// The variables that follow the role of a server, by their names in the newest MySQL. MySQL applies saved values in this order.
+    static let roleVariables = ["read_only", "super_read_only"] + Requirement.semiSyncSettings.map(\.name) + [Requirement.semiSyncSwitch]
+    static let (timeoutVariable, startVariable) = ("replica_net_timeout", "skip_replica_start")
+
+    package var replica: ReplicaServer
+    /// The names of its active plugins.
+    package var plugins: Set<String> = []
+    /// The names of the variables whose values come from my.cnf or the command line.
+    var options: Set<String> = []
+    /// Nil without a default channel.
+    var channel: FormerSettings.Channel?
+
+    package var facts: ObservedServer { replica.facts }
+
+    package init(replica: ReplicaServer) { self.replica = replica }
+
+    /// Asks the server for the rest. Nothing is changed there. What the user may not read is left out.
+    package init(_ facts: ObservedServer, over connection: MySQLConnection) throws(ClientError) {
+        do throws(ClientError) { replica = try ReplicaServer(facts, over: connection) } catch {
+            guard case .server = error.code else { throw error }
+            replica = ReplicaServer(facts: facts)
+        }
+        plugins = Set(try ServerPlugin.active(at: connection).map(\.name))
+        if let rows = try connection.permitted(
+            "SELECT VARIABLE_NAME FROM performance_schema.variables_info WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC', 'PERSISTED')")
+        {
+            options = Set(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
+        }
+        guard let present = facts.channel,
+            let rows = try connection.permitted(
+                "SELECT * FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = ''"),
+            !rows.rows.isEmpty
+        else { return }
+        let columns = [
+            ("SOURCE_CONNECT_RETRY", "CONNECTION_RETRY_INTERVAL"), ("SOURCE_RETRY_COUNT", "CONNECTION_RETRY_COUNT"),
+            ("SOURCE_HEARTBEAT_PERIOD", "HEARTBEAT_INTERVAL"), ("SOURCE_SSL", "SSL_ALLOWED"), ("GET_SOURCE_PUBLIC_KEY", "GET_PUBLIC_KEY"),
+        ]
+        let values = columns.compactMap { option, column -> String? in
+            let text = rows.text(row: 0, column: column) ?? ""
+            let number = text == "YES" ? "1" : text == "NO" ? "0" : text
+            return Self.isWord(number) ? "\(option)=\(number)" : nil
+        }
+        channel = .init(
+            source: "\(present.source)", sourceUUID: present.sourceUUID, user: rows.text(row: 0, column: "USER") ?? "", options: values)
+    }
+
+    /// Whether a value can stand in a statement without quotes. The values of one server are set at others, too.
+    private static func isWord(_ text: String) -> Bool {
+        (1...32).contains(text.utf8.count) && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_.".contains($0)) }
+    }
+
+    /// The record for the log; nil if the user may not read the saved settings.
+    package func formerSettings(asPrimary: Bool) -> FormerSettings? {
+        guard let persisted = facts.persisted else { return nil }
+        var former = FormerSettings(serverUUID: facts.serverUUID, wasPrimary: asPrimary)
+        for variable in Self.roleVariables + [Self.timeoutVariable, Self.startVariable] {
+            let name = facts.name(of: variable)
+            guard let value = facts[variable], Self.isWord(value), persisted[name].map(Self.isWord) != false else { continue }
+            former.variables[variable] = .init(value: value, persisted: persisted[name], isOption: options.contains(name))
+        }
+        former.absentPlugins = [ServerPlugin.semiSync, .clone].map(\.name).filter { !plugins.contains($0) }
+        former.channel = channel
+        return former
+    }
+}
+
+extension FormerSettings.Channel {
+    /// The statements that give these settings to a replica whose replication is stopped.
+    ///
+    /// - Parameter password: nil for text that people read.
+    func statements(at replica: ReplicaServer, password: String?) -> [String] {
+        guard let address = HostPort(parsing: source) else { return [] }
+        let login = [
+            "SOURCE_HOST=\(SQLText.quoted(address.host))", "SOURCE_PORT=\(address.port)", "SOURCE_USER=\(SQLText.quoted(user))",
+            "SOURCE_PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")", "SOURCE_AUTO_POSITION=1", "SOURCE_CONNECTION_AUTO_FAILOVER=0",
+        ]
+        // With its list of sources, it would be back at a node within seconds.
+        return ["CHANGE REPLICATION SOURCE TO \((login + options).joined(separator: ", "))"] + replica.statements(toList: [])
+    }
+}

@@ -1,0 +1,115 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import Logging
+import MySQLClient
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+import NodeUpstream
+
+/// Gives a server back: marks it in the log, so that no task sets anything again, changes it, and only then removes it from the list.
+extension ServersAPI {
+    func giveBack(_ name: String, _ leaving: ServerLeaving) async throws(AdminError) -> HandoverAnswer {
+        try await requireLevel()
+        let state = committed.snapshot.state
+        // The answer to an earlier request may have been lost.
+        guard let server = state.settings.failover[name] else { return HandoverAnswer() }
+        let (keepsReplication, isPrimary) = (leaving.keepReplication == true, state.settings.failover.openPrimary?.name == name)
+        var trial = state.settings
+        // The plan of the primary is asked for while it still has replicas.
+        guard trial.setLeaving(true, of: name) || leaving.dryRun == true && !keepsReplication else { throw .isPrimary(name) }
+        if let objection = ReplicaPassword.objection(toByteCount: leaving.replicaPassword?.utf8.count ?? 0) { throw .badRequest(objection) }
+        let survey: ServerSurvey
+        do throws(NodeError) { survey = try await failover.survey(server) } catch {
+            throw .notGivenBack(name, "\(error)", code: "server_unreachable", hint: Self.removeHint(name))
+        }
+        try check(server, survey.facts, keepsReplication: keepsReplication, state)
+        let handback = Handback(
+            of: server, survey, in: state.settings, keepsReplication: keepsReplication, user: leaving.replicaUser,
+            isAcknowledging: state.settings.upstream.acknowledging != .off && upstream.status.state == .running)
+        var answer = HandoverAnswer(survey)
+        (answer.changes, answer.warnings, answer.statements) = (handback.changes, handback.warnings, handback.script)
+        guard leaving.dryRun != true else { return answer }
+        try await proposer.change { [sealer] settings in
+            guard settings.setLeaving(true, of: name) else { throw AdminError.isPrimary(name) }
+            guard !keepsReplication else { return }
+            // Another primary would leave the replicas behind that read from this one.
+            settings.failover.isAutomatic = false
+            try sealer.makeServerLogin(in: &settings)
+        }
+        if !keepsReplication {
+            try await endReplication(
+                of: server, handback, isPrimary: isPrimary, wasAutomatic: state.settings.failover.isAutomatic,
+                password: leaving.replicaPassword)
+        }
+        do throws(NodeError) { if let warning = try await failover.restore(handback, at: server) { answer.warnings.append(warning) } } catch
+        {
+            throw .notGivenBack(name, "\(error)")
+        }
+        try await proposer.change { settings in
+            guard settings.failover[name]?.isLeaving != false, settings.unregister(name) else {
+                throw AdminError.notGivenBack(name, "it was registered again in the meantime", code: "change_in_progress", hint: "")
+            }
+            if isPrimary, !keepsReplication { settings.formerSettings = [] }
+        }
+        logger.notice("a MySQL server was given back", metadata: ["name": "\(name)", "address": "\(server.address)"])
+        return answer
+    }
+
+    private static func removeHint(_ name: String) -> String {
+        "Try again when that is corrected. To go on without it, run kingbus-ctl servers remove \(name)."
+    }
+
+    private func check(_ server: RegisteredServer, _ facts: ObservedServer, keepsReplication: Bool, _ state: LogState) throws(AdminError) {
+        let (name, settings) = (server.name, state.settings.failover)
+        // It must go on starting read-only: it may have rows that no other server has, and clients that take it for the primary.
+        guard server.standing == .member else {
+            throw .notGivenBack(
+                name, "it is \(server.standing), and not a replica again", code: "not_replicating", hint: Self.removeHint(name))
+        }
+        guard !keepsReplication else { return }
+        guard settings.primary?.step == .open, let primary = settings.openPrimary else {
+            throw .notGivenBack(name, "the primary is being replaced", code: "change_in_progress", hint: "Try again when that has ended.")
+        }
+        if primary.name == name {
+            let lost = state.executed.subtracting(state.lost).subtracting(state.settings.upstream.acceptedLoss).subtracting(facts.executed)
+            guard !facts.isYetToBeOpened || lost.isEmpty else {
+                throw .notGivenBack(name, "it has lost transactions: \(lost.brief)", hint: "See kingbus-ctl status.")
+            }
+        } else if !server.isLeaving, facts.channel?.isApplying != true {
+            throw .notGivenBack(name, "it does not apply transactions", code: "not_replicating", hint: Self.removeHint(name))
+        }
+    }
+
+    /// Lets a replica read from the primary, or ends the primary's waiting for the cluster. If that fails, the server stays.
+    private func endReplication(of server: RegisteredServer, _ handback: Handback, isPrimary: Bool, wasAutomatic: Bool, password: String?)
+        async throws(AdminError)
+    {
+        let refusal: String?
+        do throws(NodeError) {
+            refusal =
+                isPrimary
+                ? try await failover.endWaiting(handback, at: server)
+                : try await failover.moveToPrimary(handback, at: server, password: password ?? "")
+        } catch { throw .notGivenBack(server.name, "\(error)") }
+        if let refusal {
+            try await proposer.change { if $0.setLeaving(false, of: server.name), wasAutomatic { $0.failover.isAutomatic = true } }
+            let hint =
+                isPrimary ? "See kingbus-ctl status." : "Check --replica-user, its password, and that it may log in from that server."
+            throw .notGivenBack(server.name, refusal, hint: hint)
+        }
+        if isPrimary { try await proposer.change { $0.upstream.setAcknowledging(.off) } }
+    }
+}
+
+extension AdminError {
+    fileprivate static func notGivenBack(
+        _ name: String, _ reason: String, code: String = "server_refuses", hint: String = "Try again when that is corrected."
+    ) -> AdminError {
+        AdminError(.conflict, code: code, message: "\(name) was not given back: \(reason)", hint: hint)
+    }
+}

@@ -1,0 +1,168 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import MySQLClient
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+import NodeUpstream
+
+/// Takes a server over: checks it as it will be afterwards, notes its settings in the log, and only then changes it.
+extension ServersAPI: HandoverBackend {
+    /// How long the log may need to get what a replica has got directly from the primary.
+    private static let arrivalTime = Duration.seconds(1)
+
+    func prepareServer(_ name: String, _ preparation: ServerPreparation) async throws(AdminError) -> HandoverAnswer {
+        let (isCopy, isDryRun) = (preparation.copied == true, preparation.dryRun == true)
+        guard isDryRun || preparation.asReplica != true else { throw .badRequest("\"as_replica\" needs \"dry_run\"") }
+        try await requireLevel()
+        var admission = try await admission(
+            of: ServerAddition(name: name, url: preparation.url, password: preparation.password, priority: preparation.priority?.value))
+        let passwordChange = admission.changesPassword ? ["store its new password"] : []
+        guard let survey = try await survey(admission) else {
+            guard !isCopy else { throw .notAdded("server_unreachable", "it does not answer", hint: "Start it, and try again.") }
+            var answer = HandoverAnswer()
+            answer.changes = passwordChange
+            return answer
+        }
+        let settings = committed.snapshot.state.settings
+        let role = role(of: admission, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
+        if role == .copy { admission.forgetPredecessor() }
+        let takeover = Takeover(
+            of: survey, role: role, isCandidate: role == .primary || admission.server.priority > 0,
+            clusterUUID: "\(committed.snapshot.state.serverUUID)")
+        var answer = HandoverAnswer(survey)
+        answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
+        if admission.known?.isLeaving == true { answer.changes.append("look after it again") }
+        if role == .replica, settings.failover.servers.isEmpty {
+            try admission.checkSettings(takeover.expected, isFirst: false, serverIDs: [:])
+            answer.needsPreparation = true
+            return answer
+        }
+        try await check(survey, as: takeover.expected, admission, isCopy: role == .copy)
+        answer.needsPreparation = (try? admission.check(survey.facts, settings, log: survey.facts.executed, serverIDs: serverIDs)) == nil
+        if role == .primary, admission.known == nil { answer.warnings = warnings(settings) }
+        guard !isDryRun else { return answer }
+        try await remember(survey, admission, isCopy: role == .copy)
+        admission.identify(survey.facts)
+        do throws(NodeError) { try await failover.perform(takeover, at: admission.server) } catch {
+            throw .notAdded(
+                "server_refuses", "\(error)", hint: "If it does not reach the nodes, check the network, and their --mysql-advertise.")
+        }
+        if role == .copy { try await replace(with: admission.server) }
+        // A dump that began without the plugin cannot acknowledge commits.
+        if role == .primary { upstream.checkServerInUse() }
+        return answer
+    }
+
+    private func role(of admission: ServerAdmission, isCopy: Bool, asReplica: Bool, _ failover: FailoverSettings) -> Takeover.Role {
+        guard let primary = failover.primary else { return asReplica ? .replica : .primary }
+        if primary.server == admission.server.name, primary.step != .closed { return .primary }
+        return isCopy ? .copy : admission.known?.standing ?? .member == .member ? .replica : .returning
+    }
+
+    /// - Throws: 409 while a member runs an older release.
+    func requireLevel() async throws(AdminError) {
+        guard await !proposer.waitForLevel(.six) else { return }
+        throw AdminError(ClusterSettings.LevelError(name: "this", level: .six), observer.clusterView().obstacles(to: .six))
+    }
+
+    /// What a person should know before the commits of the first server wait for the cluster.
+    private func warnings(_ settings: ClusterSettings) -> [String] {
+        let voters = observer.clusterView().membership.members.count { $0.role != .learner }
+        let few =
+            "the cluster has only \(voters) voting member\(voters == 1 ? "" : "s"), so all commits wait while one node is down; use three"
+        return [voters < 3 ? few : nil, settings.retentionWarning].compactMap(\.self)
+    }
+
+    // MARK: - Checks
+
+    /// Checks a server against the log.
+    ///
+    /// - Parameter facts: the server as it will be when it is registered.
+    func check(_ survey: ServerSurvey, as facts: ObservedServer, _ admission: ServerAdmission, isCopy: Bool = false)
+        async throws(AdminError)
+    {
+        var settings = committed.snapshot.state.settings
+        let isNewReplica = admission.known == nil && !settings.failover.servers.isEmpty
+        if isCopy { _ = settings.unregister(admission.server.name) }
+        let end = ContinuousClock.now + Self.arrivalTime
+        while isNewReplica, !facts.executed.isSubset(of: committed.snapshot.state.executed), .now < end, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(20))
+        }
+        let snapshot = committed.snapshot
+        let executed = snapshot.state.executed
+        if isNewReplica, !survey.replica.replicas.isEmpty, !facts.executed.subtracting(executed).committed(at: facts.serverUUID).isEmpty {
+            try admission.checkPlace(settings, serverUUID: facts.serverUUID)
+            throw .notAdded("own_transactions", survey.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
+        }
+        try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
+        guard isNewReplica else { return }
+        let copy = "Give it a new copy of the primary's data. The option --clone does that."
+        let purged = snapshot.purged.subtracting(facts.executed)
+        // A replica of the cluster has its own alert, and may still have them in its relay log.
+        guard purged.isEmpty || survey.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {
+            throw .notAdded(
+                "lacks_transactions", "it lacks transactions that the cluster does not have any more: \(purged.brief)", hint: copy)
+        }
+        var missing = executed.subtracting(facts.executed).subtracting(purged)
+        // The server_id of the primary is checked already.
+        if let primary = settings.failover.openPrimary, serverIDs[primary.name] != nil {
+            missing = missing.subtracting(missing.committed(at: primary.serverUUID))
+        }
+        let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(AdminError) in
+            do throws(AdminError) { return try await log.locate(.gtid(gtid), after: nil, listing: nil).transaction } catch {
+                guard ["gtid_purged", "gtid_unknown"].contains(error.code) else { throw error }
+                return nil
+            }
+        }
+        guard skipped.isEmpty else {
+            throw .notAdded(
+                "lacks_transactions",
+                "it lacks transactions that carry its server_id \(facts.serverID), so it skips them: \(skipped.brief)",
+                hint: copy)
+        }
+    }
+
+    // MARK: - The log
+
+    /// Notes the settings of a new server, and makes the login of the registered servers. Below feature level 6, neither is possible.
+    func remember(_ survey: ServerSurvey, _ admission: ServerAdmission, isCopy: Bool = false) async throws(AdminError) {
+        let change: @Sendable (inout ClusterSettings) throws -> Void = { [sealer] settings in
+            guard settings.featureLevel >= .six else { return }
+            try sealer.makeServerLogin(in: &settings)
+            guard admission.known == nil, var former = survey.formerSettings(asPrimary: settings.failover.servers.isEmpty) else { return }
+            if isCopy {
+                // The copy has changed its settings, and it has the plugins of another server.
+                guard let model = settings.model(for: admission.server) else { return }
+                former = model
+                former.serverUUID = survey.facts.serverUUID
+            }
+            settings.remember(former)
+        }
+        var trial = committed.snapshot.state.settings
+        if (try? change(&trial)) == nil || trial != committed.snapshot.state.settings { try await proposer.change(change) }
+    }
+
+    /// Registers a copy in one entry with the removal of its predecessor, whose standing and maintenance end with that.
+    private func replace(with server: RegisteredServer) async throws(AdminError) {
+        try await proposer.change { settings in
+            guard settings.failover.servers.count > 1 || settings.failover[server.name] == nil, settings.unregister(server.name) else {
+                throw AdminError.isPrimary(server.name)
+            }
+            settings.register(server, at: UnixTime.now.seconds)
+        }
+    }
+}
+
+extension HandoverAnswer {
+    init(_ survey: ServerSurvey) {
+        self.init()
+        let facts = survey.facts
+        (serverUUID, writable, executedGTIDSet) = (facts.serverUUID, !facts.isReadOnly, "\(facts.executed)")
+        sourceUUID = facts.isReplicating ? facts.channel?.sourceUUID : nil
+    }
+}

@@ -1,0 +1,53 @@
+import ClusterAPI
+import Common
+import FoundationEssentials
+import Glibc
+import LogFormat
+import Terminal
+
+/// The clusters that `-c NAME` finds. Each has a file in the format of ``ConfigurationFile``: `~/.config/kingbus/clusters/NAME.yaml`, or on the
+/// machine of one of its nodes `/etc/kingbus/NAME/ctl.yaml`.
+struct KnownClusters {
+    /// Nil if there is no home directory.
+    private let folder: String?
+
+    init(_ environment: Environment = Environment()) {
+        folder = ConfigurationFile.path(environment).map { $0.dropLast("ctl.yaml".count) + "clusters" }
+    }
+
+    /// In order.
+    var names: [String] {
+        func list(_ folder: String?) -> [String] { folder.flatMap { try? FileManager.default.contentsOfDirectory(atPath: $0) } ?? [] }
+        let own = list(folder).filter { $0.hasSuffix(".yaml") }.map { String($0.dropLast(".yaml".count)) }
+        return Set(own + list(NodeBundle.folder)).filter { path(of: $0) != nil }.sorted()
+    }
+
+    /// Nil if the cluster is not known.
+    func path(of name: String) -> String? {
+        guard ClusterSettings.isName(name) else { return nil }
+        return [folder.map { "\($0)/\(name).yaml" }, "\(NodeBundle.folder)/\(name)/ctl.yaml"].compactMap(\.self).first {
+            access($0, R_OK) == 0
+        }
+    }
+
+    /// Makes a cluster known. The file of another cluster with this name stays.
+    ///
+    /// - Returns: a warning if `-c` does not lead to this cluster afterwards.
+    func add(_ name: String, _ cluster: ClusterAccess) -> String? {
+        guard let folder else { return nil }
+        let path = "\(folder)/\(name).yaml"
+        let present = try? ConfigurationFile(reading: path, home: nil)[.admin].map(AdminClient.endpoints(parsing:))
+        guard present.map({ !Set($0).isDisjoint(with: cluster.endpoints) }) != false else {
+            return "-c \(name) leads to other nodes; remove \(path) if that cluster is gone"
+        }
+        let files = [("token-file", cluster.tokenFile), ("tls-ca", cluster.authority), ("password-file", cluster.passwordFile)]
+        let lines = files.compactMap { key, file in file.map { "\(key): '\(TextFile.absolute($0))'\n" } }
+        let text = "admin: \(cluster.endpoints.joined(separator: ","))\n" + lines.joined()
+        do throws(ToolError) {
+            guard try TextFile.read(path) != text else { return nil }
+            try TextFile.makeFolder(folder, mode: 0o700)
+            try TextFile.write(text, to: path, mode: 0o600)
+            return nil
+        } catch { return "-c \(name) will not work: \(error)" }
+    }
+}

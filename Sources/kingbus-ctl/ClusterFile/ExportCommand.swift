@@ -1,0 +1,95 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+import LogFormat
+import Terminal
+
+struct ExportCommand: CtlCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "export",
+        abstract: "Prints the file of a running cluster, for apply.",
+        discussion: """
+            The file has no secrets. The cluster keeps the passwords and keys that it has, as long as the file names no others.
+
+            EXAMPLES
+              kingbus-ctl -c shop export > shop.yaml
+              kingbus-ctl export shop > shop.yaml && kingbus-ctl apply shop.yaml
+            """
+    )
+
+    @OptionGroup var connection: ConnectionOptions
+
+    @Argument(help: "For a cluster without a name: the name that apply is to give it.")
+    var name: String?
+
+    func validate() throws {
+        guard name.map(ClusterSettings.isName) != false else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
+    }
+
+    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+        try status.requireHandover(for: "export")
+        guard let name = status.clusterName ?? name else {
+            throw ClusterError(.usage, "the cluster has no name", hint: "give one: kingbus-ctl export NAME")
+        }
+        guard self.name ?? name == name else { throw ClusterError(.failure, "the cluster has the name \(name) already") }
+        let access = try ClusterAccess(connection)
+        let files = [("token-file", access.tokenFile), ("tls-ca", access.authority), ("password-file", access.passwordFile)]
+        var lines = ["cluster: \(name)", "nodes: [\(client.endpoints.map(YAMLNode.quoted).joined(separator: ", "))]"]
+        lines += files.compactMap { key, path in path.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))" } }
+        lines += Self.lines(try await client.get("/v1/retention").decoded(RetentionAnswer.self))
+        lines += Self.lines(try await client.get("/v1/servers").decoded(ServersAnswer.self))
+        lines += Self.lines(try await client.get("/v1/archive").decoded(ArchiveAnswer.self))
+        let users = try await client.get("/v1/users").decoded(UsersAnswer.self).users
+        if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
+        let text = lines.map { $0 + "\n" }.joined()
+        try print(result: ["file": text]) { text }
+        return .success
+    }
+
+    /// Exactly, in the largest unit that gives a whole number.
+    private static func size(_ bytes: UInt64?) -> String {
+        guard let bytes else { return "none" }
+        let units: [(name: String, bytes: UInt64)] = [
+            ("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("GB", 1_000_000_000), ("MB", 1_000_000),
+        ]
+        return units.first { bytes > 0 && bytes % $0.bytes == 0 }.map { "\(bytes / $0.bytes)\($0.name)" } ?? "\(bytes)"
+    }
+
+    /// `m` could be taken for months.
+    private static func age(_ seconds: UInt64?) -> String { seconds.map { Wording.age($0).replacing("m", with: "min") } ?? "none" }
+
+    private static func lines(_ retention: RetentionAnswer) -> [String] {
+        [
+            "retain-bytes: \(size(retention.retainBytes))", "retain-age: \(age(retention.retainAge))",
+            "segment-size: \(size(retention.segmentSize))",
+        ]
+    }
+
+    private static func lines(_ answer: ServersAnswer) -> [String] {
+        guard !answer.servers.isEmpty, let settings = answer.settings else { return [] }
+        let servers = answer.servers.map { server in
+            let url = YAMLNode.quoted(server.url ?? "")
+            let more =
+                (server.priority == RegisteredServer.defaultPriority ? "" : ", priority: \(server.priority)")
+                + (server.zone.map { ", zone: \(YAMLNode.quoted($0))" } ?? "")
+            return "  \(YAMLNode.quoted(server.name)): \(more.isEmpty ? url : "{url: \(url)\(more)}")"
+        }
+        return ["servers:"] + servers + [
+            "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
+            "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
+            "  enable-events: \(settings.enableEvents)",
+            "  cross-zones: \(settings.crossZones != false)",
+        ]
+    }
+
+    private static func lines(_ archive: ArchiveAnswer) -> [String] {
+        guard let url = archive.url else { return [] }
+        return [
+            "archive:", "  url: \(YAMLNode.quoted(url))", "  interval: \(age(archive.interval))",
+            "  retain-bytes: \(size(archive.retainBytes))",
+            "  retain-age: \(age(archive.retainAge))", "  when-full: \(archive.whenFull ?? .wait)",
+            "  check-rate: \(size(archive.checkRate ?? 0))",
+        ]
+    }
+}

@@ -1,0 +1,76 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+import LogFormat
+import Terminal
+
+struct InitCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "init",
+        abstract: "Makes a folder with all that a new cluster needs: its file, secrets, certificates, and a bundle for each machine.",
+        discussion: """
+            The folder has the cluster's name. Keep it safe: all files but NAME.yaml and ca.pem are secret, and its .gitignore leaves them \
+            out. The command never replaces a secret, so it is safe to repeat. It changes no server and no node.
+
+            EXAMPLES
+              kingbus-ctl init shop --nodes kb1,kb2,kb3
+              kingbus-ctl init blog --nodes kb1,kb2,kb3 --port 8717
+              kingbus-ctl init shop --renew
+            """
+    )
+
+    @Argument(help: "The cluster's name: letters, digits, - and _.")
+    var name: String
+
+    @Option(
+        help: ArgumentHelp(
+            "The machines of the nodes, as the servers and you reach them. Each may have its own admin port.", valueName: "host,…"))
+    var nodes: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The admin port. The ports for peers (7707) and for replicas (3307) move with it, for a second cluster on the same machines.",
+            valueName: "port"))
+    var port: UInt16 = ClusterFile.defaultAdminPort
+
+    @Flag(help: "Make new certificates and bundles for the nodes of the cluster's file.")
+    var renew = false
+
+    func validate() throws {
+        guard ClusterSettings.isName(name) else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
+        guard renew == (nodes == nil) else { throw ValidationError("Give either --nodes or --renew") }
+    }
+
+    func run() async throws {
+        do throws(ClusterError) {
+            var addresses = nodes?.split(separator: ",").map { $0.trimmingPrefix(" ") } ?? []
+            if renew {
+                addresses = try ClusterFile(reading: "\(name)/\(name).yaml").access.endpoints.map { $0.split(separator: "/").last ?? "" }
+            }
+            let folder = try ClusterFolder(name: name, nodes: addresses.map(String.init), port: port)
+            try folder.write(renews: renew)
+            if let warning = KnownClusters().add(name, try ClusterFile(reading: folder.file).access) {
+                LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: .notice)
+            }
+            Terminal.write(Array(nextSteps(folder).utf8))
+        } catch {
+            error.report(as: .table)
+            throw ExitCode(error.code.rawValue)
+        }
+    }
+
+    private func nextSteps(_ folder: ClusterFolder) -> String {
+        let bundle = "\(folder.nodes[0].name).bundle"
+        guard !renew else { return "copy each new bundle in \(name)/ to its machine, and run there: sudo kingbus-node install \(bundle)\n" }
+        return """
+            \(name)/ has the files of the cluster \(name). Go on with these steps:
+              1. Create Kingbus's user at the primary:  mysql -h PRIMARY -u ADMIN -p < \(name)/user.sql
+              2. Copy each bundle to its machine, and run there:
+                   sudo kingbus-node install \(bundle)
+                   sudo systemctl enable --now kingbus@\(name)
+              3. Write your servers into \(folder.file)
+              4. kingbus-ctl apply \(folder.file)
+
+            """ + (folder.nodes.count < 3 ? "warning: with fewer than three nodes, all commits wait while one is down\n" : "")
+    }
+}

@@ -1,0 +1,130 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+import Terminal
+
+extension ServersCommand {
+    struct Add: CtlCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Takes a MySQL server over, or changes the address, password, priority or zone of one.",
+            discussion: """
+                The first server is the primary. From then on, ALL ITS COMMITS WAIT for a majority of the nodes, without a time limit. Each \
+                later server becomes read-only, and replicates from the nodes. Missing plugins are installed, and no server is restarted. \
+                After a restart, a server accepts no writes until Kingbus allows them. kingbus-ctl leave takes all of this back.
+
+                The command prints its changes, and asks on a terminal. Without one, it needs --yes to move a replica or to install the \
+                plugin for semi-synchronous replication.
+
+                With --clone, the server first gets a copy of a sound replica, or else of the primary. THAT DELETES ALL ITS DATA AND ACCOUNTS, \
+                and restarts it. Use it for a new server, for the successor of a dead one, and for a held one.
+
+                The password is taken from the same places as for upstream set, or from the password-file of the cluster.
+
+                EXAMPLES
+                  kingbus-ctl servers add db1 mysql://kingbus@db1 --password-file kingbus.password
+                  kingbus-ctl servers add reports mysql://kingbus@db9 --priority 0 --dry-run
+                  kingbus-ctl -c shop servers add db4 mysql://kingbus@db4 --clone --login root
+                """
+        )
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "A name for the server: letters, digits, and any of - _ .")
+        var name: String
+
+        @Argument(help: ArgumentHelp("The server, as mysql://user@host:port?ssl-mode=required.", valueName: "url"))
+        var url: String
+
+        @Option(
+            help: ArgumentHelp(
+                "Of the servers that can become the primary, the one with the highest number does; 0 for never. (default: 100)",
+                valueName: "number"))
+        var priority: UInt64?
+
+        @Option(
+            help: ArgumentHelp(
+                "Where the server runs, such as a data centre. Servers in the primary's zone come before others, whatever their priority. An empty text removes it.",
+                valueName: "name"))
+        var zone: String?
+
+        @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
+        var passwordFile: String?
+
+        @Flag(help: "First replace all data of the server with a copy of another one.")
+        var clone = false
+
+        @Option(
+            help: ArgumentHelp(
+                "With --clone: an administrator of the server, if it does not know the user of the URL yet.", valueName: "user"))
+        var login: String?
+
+        @Option(
+            help: ArgumentHelp("A file with the password of --login. (default: MYSQL_PWD, ~/.my.cnf, or ask for it)", valueName: "file"))
+        var loginPasswordFile: String?
+
+        @OptionGroup var confirmation: Confirmation
+
+        func validate() throws {
+            do throws(ClusterError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
+            guard clone || login == nil else { throw ValidationError("--login needs --clone") }
+            guard login != nil || loginPasswordFile == nil else { throw ValidationError("--login-password-file needs --login") }
+        }
+
+        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+            let server = try UpstreamURLs(parsing: [url])
+            let known = try ClusterAccess(connection).passwordFile
+            let file = passwordFile ?? (server.password == nil ? known : nil)
+            var addition = ServerAddition(
+                name: name, url: server.urls[0], password: try server.password(file: file, connection.logLevel), priority: priority)
+            addition.zone = zone
+            let join = ServerJoin(addition: addition, client: client, report: report)
+            guard let answer = clone ? try await copy(join) : try await add(join) else { return .success }
+            try print(answer) { () throws(ClusterError) in
+                let problems = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.problems ?? []
+                return "\(name) is registered\n" + problems.map { "to do: \($0)\n" }.joined()
+            }
+            return .success
+        }
+
+        /// - Returns: nil after a dry run.
+        private func add(_ join: ServerJoin) async throws(ClusterError) -> AdminClient.Answer? {
+            let status = try await join.client.get("/v1/status").decoded(StatusAnswer.self)
+            guard status.hasHandover else {
+                if confirmation.dryRun { try status.requireHandover(for: "--dry-run") }
+                let answer = try await join.client.post("/v1/servers", join.addition)
+                if try answer.decoded(ServersAnswer.self).primary.server == name { warn("all commits of \(name) wait for the cluster") }
+                return answer
+            }
+            let plan = try await join.plan()
+            let known = try await join.client.get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
+            // As before, new values for a registered server need no question.
+            let changes = plan.changes + (confirmation.dryRun ? known?.differences(to: join.addition) ?? [] : [])
+            guard
+                try confirmation.allows(
+                    changes.map { "\(name): \($0)" }, warnings: plan.warnings, needsYes: plan.needsPreparation, connection.output)
+            else { return nil }
+            return plan.changes.isEmpty ? try await join.client.post("/v1/servers", join.addition) : try await join.run()
+        }
+
+        /// - Returns: nil after a dry run.
+        private func copy(_ join: ServerJoin) async throws(ClusterError) -> AdminClient.Answer? {
+            guard var url = try? MySQLURL(parsing: join.addition.url) else { preconditionFailure("validate() has read the URL") }
+            // The leader would refuse these only after the copy.
+            guard !name.isEmpty, name.first != ".", [name, zone ?? ""].allSatisfy(RegisteredServer.isName) else {
+                throw ClusterError(.usage, "a name and a zone must have \(RegisteredServer.nameRule)")
+            }
+            var logins = [CloneCopy.Login(url: url, password: join.addition.password.map { SecretBytes($0.utf8) })]
+            if let login {
+                url.user = login
+                logins.insert(
+                    .init(url: url, password: try Credentials(url, loginPasswordFile, logLevel: connection.logLevel).password), at: 0)
+            }
+            return try await ServerClone(join: join, copy: CloneCopy(logins: logins, report: report)) { (changes) throws(ClusterError) in
+                try confirmation.allows(changes, warnings: [], connection.output)
+            }.run()
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import ClusterAPI
+import Common
+import MySQLClient
+import Testing
+
+@testable import kingbus_ctl
+
+/// Which servers get a copy of the data, and from which one.
+@Suite struct CloneTests {
+    private static func server(_ name: String, _ role: ServerStatus.Role, version: String = "8.0.33") -> ServerStatus {
+        var server = ServerStatus(
+            name: name, address: "\(name):3306", serverUUID: "u-\(name)", role: role, standing: .member, priority: 100, version: version,
+            readOnly: role != .primary, lagSeconds: 0, missingGTIDSet: "", surplusGTIDSet: "", reachedBy: role == .gone ? [] : ["n1"],
+            problems: [])
+        server.isCandidate = role == .replica
+        return server
+    }
+
+    private static let servers = ServersAnswer(
+        servers: [server("db1", .primary), server("db2", .replica), server("db3", .gone)],
+        primary: PrimaryAnswer(server: "db1", address: "db1:3306", epoch: 1, step: .open), automatic: true, waitsFor: nil)
+
+    struct Case: Sendable {
+        var title: String
+        var code: String?
+        var name = "db4"
+        var address = "db4:3306"
+        var change: @Sendable (inout CloneSubject, inout ServersAnswer) -> Void = { _, _ in }
+    }
+
+    private static func channel(_ name: String = "", from uuid: String) -> [ReplicationChannel] {
+        var channel = ReplicationChannel(name: name)
+        channel.sourceUUID = uuid
+        return [channel]
+    }
+
+    @Test(arguments: [
+        Case(title: "an empty server"), Case(title: "the successor of a dead one, elsewhere", name: "db3"),
+        Case(title: "a successor at the same address", name: "db2", address: "db2:3306"),
+        Case(title: "a replica of the primary") { subject, _ in subject.replica.facts.channels = channel(from: "u-db1") },
+        Case(title: "no primary", code: "no_primary") { _, servers in (servers.primary.server, servers.primary.step) = (nil, .closed) },
+        Case(title: "the primary's name", code: "is_primary", name: "db1"),
+        Case(title: "the primary at another address", code: "is_primary") { subject, _ in subject.replica.facts.serverUUID = "u-db1" },
+        Case(title: "a registered server with a new name", code: "server_exists") { subject, _ in subject.replica.facts.serverUUID = "u-db2"
+        },
+        Case(title: "the name of a server that answers", code: "server_exists", name: "db2"),
+        Case(title: "another primary", code: "in_use") { subject, _ in subject.replica.replicas = ["x"] },
+        Case(title: "another set's replica", code: "in_use") { subject, _ in subject.replica.facts.channels = channel(from: "x") },
+        Case(title: "a named channel", code: "in_use") { subject, _ in subject.replica.facts.channels = channel("other", from: "") },
+        Case(title: "a member of a group", code: "in_use") { subject, _ in
+            subject.replica.facts.variables["group_replication_group_name"] = "g"
+        },
+        Case(title: "a server with clients", code: "in_use") { subject, _ in subject.clients = ["app@web1"] },
+        Case(title: "the primary's server_id", code: "server_settings") { subject, _ in subject.replica.facts.serverID = 1 },
+        Case(title: "no GTIDs", code: "server_settings") { subject, _ in subject.replica.facts.variables["gtid_mode"] = "OFF" },
+        Case(title: "a filter in my.cnf", code: "server_settings") { subject, _ in subject.replica.waitingFilters = ["replicate_do_db": "a"]
+        },
+        Case(title: "a weak login", code: "access_denied") { subject, _ in
+            subject.replica.facts.grants = Grants(["GRANT SELECT ON *.* TO `a`@`%`"])
+        },
+    ])
+    func `only a server that nobody needs is overwritten`(given: Case) throws {
+        var facts = ObservedServer()
+        (facts.version, facts.serverUUID, facts.serverID) = ("8.0.33", "new", 4444)
+        var (subject, servers) = (CloneSubject(replica: ReplicaServer(facts: facts)), Self.servers)
+        given.change(&subject, &servers)
+        subject.replica.facts.checkRequirements()
+        var status = try SampleStatus.status(SampleStatus.json())
+        status.upstream.serverID = 1
+        let refusal =
+            subject.refusal(asRecipient: given.name, at: given.address, servers, status) ?? subject.settingsRefusal(isCandidate: true)
+        #expect(refusal?.reason == given.code, "\(given.title)")
+    }
+
+    @Test func `a sound replica gives the copy, or else the primary, if its release fits`() {
+        func donor(_ name: String, _ release: String) -> String? {
+            CloneSubject.donor(for: name, release: ServerVersion(parsing: release), Self.servers)?.name
+        }
+        #expect(donor("db4", "8.0.33") == "db2" && donor("db2", "8.0.33") == "db1")
+        #expect(donor("db4", "8.0.40") == nil && donor("db4", "8.4.2") == nil)
+        #expect(CloneSubject.canCopy(between: ServerVersion(8, 0, 37), ServerVersion(8, 0, 41)))
+    }
+}

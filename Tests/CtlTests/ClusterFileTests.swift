@@ -1,0 +1,130 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+import Foundation
+import TestSupport
+import Testing
+
+@testable import kingbus_ctl
+
+/// The file of a cluster, and the folder that `init` makes.
+@Suite struct ClusterFileTests {
+    private static let text = """
+        # The shop.
+        cluster: shop
+        nodes: [kb1, 'kb2:8717', "http://kb3:1"]   # three
+        retain-bytes: 400GiB
+        password-file: kingbus.password
+        servers:
+          db1: mysql://kingbus@db1
+
+          db2: {url: 'mysql://kingbus@db2?ssl-mode=required', zone: east}
+          db3:
+            url: mysql://kingbus@db3
+            priority: 50
+        failover: {mode: auto,
+          detect-after: 5s}
+        archive: {url: 's3://binlogs/shop?region=eu-west-1', key-file: /archive.key, retain-age: 730d}
+        users:
+          cdc: {definitions: true}
+        """
+
+    private func problem(_ text: String) -> String? {
+        do throws(ClusterError) { _ = try ClusterFile(parsing: text, path: "f") } catch { return error.message }
+        return nil
+    }
+
+    @Test(arguments: ["plain", "crlf", "bom", "utf16", "marker", "indented"])
+    func `the file is read as people save it`(variant: String) throws {
+        let text =
+            switch variant {
+            case "crlf": Self.text.replacing("\n", with: " \r\n")
+            case "bom", "utf16": "\u{feff}" + Self.text
+            case "marker": "---\n" + Self.text + "\n\n"
+            case "indented": "    " + Self.text.replacing("\n", with: "\n    ")
+            default: Self.text
+            }
+        let folder = try TemporaryFolder()
+        try text.data(using: variant == "utf16" ? .utf16LittleEndian : .utf8)!.write(to: URL(filePath: folder.path("shop.yaml")))
+        let file = try ClusterFile(reading: folder.path("shop.yaml"))
+        #expect(file.name == "shop" && file.access.endpoints == ["https://kb1:8707", "https://kb2:8717", "http://kb3:1"])
+        #expect(file.access.passwordFile == folder.path("kingbus.password") && file.access.tokenFile == nil)
+        #expect(file.retention == RetentionChange(retainBytes: .at(ByteAmount(count: 400 << 30))))
+        #expect(
+            file.servers?.map { "\($0.addition.url) \($0.addition.priority!.value) \($0.addition.zone!)" } == [
+                "mysql://kingbus@db1:3306 100 ", "mysql://kingbus@db2:3306?ssl-mode=required 100 east", "mysql://kingbus@db3:3306 50 ",
+            ])
+        #expect(file.isAutomatic == true && file.policy.detectAfter?.seconds == 5 && file.users?.map(\.definitions) == [true])
+        #expect(file.archive?.keyFile == "/archive.key" && file.archive?.retainAge?.limit.amount?.seconds == 730 * 86_400)
+    }
+
+    @Test(arguments: [
+        ("retain-byte: 1GiB", "line 3: retain-byte is not a setting here (did you mean"),
+        ("retain-bytes: 400", "line 3: retain-bytes must be a size"), ("cluster: blog", "line 3: cluster is given twice"),
+        ("servers:\n\tdb1: mysql://k@db1", "line 4: it is indented with a tab"),
+        ("servers:\n  db1: mysql://k:hidden@db1", "line 4: a password must not be"),
+        ("servers:\n  db1: mysql://k@db1\n   db2: mysql://k@db2", "line 5: the indentation"),
+        ("servers:\n  db1: {priority: 1}", "line 4: db1 has no url"),
+        ("servers:\n  - mysql://k@db1", "line 3: servers must have lines like"),
+        ("servers:\n  a: mysql://k@db1\n  b: mysql://k@db1:3306", "line 5: b has the URL of a"),
+        ("servers: {db1: mysql://k@db1", "line 3: a comma or the closing }"), ("failover: “auto”", "line 3: it has typographic quotes"),
+        ("failover: yes", "line 3: failover must be auto or manual"), ("failover:auto", "line 3: this is not a setting"),
+        ("failover:\n  detect-after: 1s", "line 4: detect-after must be from 3"), ("tls-ca: 'ca.pem", "line 3: the quotes are not closed"),
+        ("archive:\n  url: file:///a\n  interval: soon", "line 5: "),
+        ("users: " + String(repeating: "[", count: 9999), "line 3: it is nested"),
+    ])
+    func `a mistake is named with its line`(lines: String, wanted: String) {
+        let found = problem("cluster: shop\nnodes: kb1, kb2\n" + lines) ?? ""
+        #expect(found.hasPrefix("f, \(wanted)") && !found.contains("hidden"), "\(found)")
+    }
+
+    @Test func `no beginning of a file causes a crash`() {
+        #expect(Self.text.indices.count { problem(String(Self.text[..<$0])) != nil } > 100)
+    }
+
+    @Test func `init can be repeated after any file, and never makes a second secret`() throws {
+        let parent = try TemporaryFolder()
+        var folder = try ClusterFolder(name: "shop", nodes: ["kb1", "10.0.0.2", "kb3"], port: 8717)
+        folder.path = parent.path("shop")
+        func read(_ name: String) throws -> String { try String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8) }
+        let order = [
+            "secret", "token", "repl.password", "kingbus.password", "ca.key", "ca.pem", "kb1.bundle", "kb3.bundle", "user.sql", "shop.yaml",
+        ]
+        try folder.write(renews: false)
+        for first in order.indices {
+            let kept = try order[..<first].filter { $0 != "ca.key" && !$0.hasSuffix("bundle") }.map { ($0, try read($0)) }
+            for name in order[first...] { try FileManager.default.removeItem(atPath: "\(folder.path)/\(name)") }
+            try folder.write(renews: false)
+            for (name, text) in kept { #expect(try read(name) == text) }
+            let bundle = try JSON.decode(NodeBundle.self, from: Array(try read("10.0.0.2.bundle").utf8))
+            #expect(try bundle.files["secret"] == read("secret") && bundle.files["ca.pem"] == read("ca.pem"))
+            #expect(bundle.options["mysql-advertise"] == "10.0.0.2:3317" && bundle.options["peer-listen"] == "0.0.0.0:7717")
+        }
+        #expect(try ClusterFile(reading: folder.file).access.endpoints.first == "https://kb1:8717")
+        try FileManager.default.removeItem(atPath: "\(folder.path)/secret")
+        #expect(throws: ClusterError.self) { try folder.write(renews: true) }
+    }
+
+    @Test func `the primary is the only server that accepts writes and does not replicate`() throws {
+        func server(_ name: String, writable: Bool, source: String? = nil, of uuid: Int = 1) -> (name: String, plan: HandoverAnswer) {
+            var plan = HandoverAnswer()
+            (plan.writable, plan.sourceUUID, plan.executedGTIDSet) = (writable, source, "00000000-0000-0000-0000-00000000000\(uuid):1")
+            return (name, plan)
+        }
+        let (primary, replica) = (server("a", writable: true), server("b", writable: true, source: "u"))
+        #expect(try ApplyPlan.indexOfPrimary([replica, primary]) == 1)
+        for servers in [[replica], [primary, server("c", writable: true)], [primary, server("c", writable: false, source: "v", of: 2)]] {
+            #expect(throws: ClusterError.self) { try ApplyPlan.indexOfPrimary(servers) }
+        }
+    }
+
+    @Test func `a name leads to its own addresses, whatever the variables say`() throws {
+        let folder = try TemporaryFolder()
+        let environment = Environment(variables: ["XDG_CONFIG_HOME": folder.path("."), "KINGBUS_ADMIN": "http://other:1"])
+        let known = KnownClusters(environment)
+        #expect(known.add("shop", ClusterAccess(endpoints: ["https://kb1:8707"], tokenFile: "/t")) == nil)
+        #expect(known.add("shop", ClusterAccess(endpoints: ["https://test1:8707"])) != nil)
+        let access = try ClusterAccess(try ConnectionOptions.parse(["-c", "shop"]), environment: environment)
+        #expect(access.endpoints == ["https://kb1:8707"] && access.tokenFile == "/t" && access.name == "shop")
+    }
+}

@@ -1,0 +1,193 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// The way in, the replacement of a server, and the way out, with servers that have no plugins and replicate from each other.
+    @Suite("Joining and leaving", .serialized) struct JoiningAndLeaving {
+        private static let options = ["--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
+        private static let replicaUser = MySQLServer.Account(name: "plain")
+
+        /// db1 is the primary of db2. The nodes are not started yet.
+        private func plainSite(nodes: Int) async throws -> Site {
+            let site = try await Site([("db1", Self.options), ("db2", Self.options)], nodes: nodes, as: Site.failoverAccount)
+            try await site.primary.execute(
+                """
+                CREATE USER kingbus IDENTIFIED BY '\(site.account.password)'; \(Site.failoverGrants);
+                GRANT RELOAD, BACKUP_ADMIN, CLONE_ADMIN ON *.* TO kingbus;
+                CREATE USER plain IDENTIFIED BY '\(Self.replicaUser.password)'; GRANT REPLICATION SLAVE ON *.* TO plain;
+                CREATE USER app IDENTIFIED BY ''; CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY, n INT); GRANT ALL ON safe.* TO app
+                """)
+            try await site["db2"].replicate(fromPort: site.primary.port, as: Self.replicaUser)
+            try await site["db2"].execute("SET PERSIST read_only = ON")
+            try await site.settleReplicas()
+            return site
+        }
+
+        /// Runs kingbus-ctl with a configuration folder of its own.
+        private func run(_ site: Site, _ arguments: String...) async throws -> CommandResult {
+            try await site.cluster.tryControl(arguments, environment: ["XDG_CONFIG_HOME": site.folder.path("config"), "MYSQL_PWD": ""])
+        }
+
+        private func settings(of server: MySQLServer) async throws -> [[String]] {
+            try await server.query(
+                """
+                SELECT * FROM performance_schema.global_variables WHERE variable_name NOT LIKE 'gtid\\_%' ORDER BY 1;
+                SELECT * FROM performance_schema.persisted_variables ORDER BY 1; SELECT * FROM mysql.plugin;
+                SELECT * FROM performance_schema.replication_connection_configuration;
+                SELECT * FROM performance_schema.replication_asynchronous_connection_failover
+                """)
+        }
+
+        /// Writes the cluster's file, and applies it.
+        private func apply(_ site: Site) async throws -> String {
+            _ = try site.folder.writePrivate(site.account.password, to: "password")
+            let file = try site.folder.write(
+                """
+                cluster: shop
+                nodes: [\(site.cluster.nodes.map(\.adminURL).joined(separator: ", "))]
+                password-file: password
+                servers:
+                  db2: \(site.url(of: "db2", user: "kingbus"))
+                  db1: \(site.url(of: "db1", user: "kingbus"))
+                """, to: "shop.yaml")
+            let plan = try await site.waitFor("a plan", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(2) }
+            #expect(plan.text.contains("db1: let all its commits wait") && plan.text.contains("the log has no limit"))
+            #expect(try await run(site, "apply", file).status == .code(64))
+            try await site.waitFor("the file to be applied", { try await run(site, "apply", file, "--yes") }) { $0.status == .code(0) }
+            try await site.settleServers()
+            return file
+        }
+
+        @Test("a trial only listens beside a semi-synchronous replica, and after a failover and back, leave restores everything")
+        func inAndOut() async throws {
+            let site = try await plainSite(nodes: 3)
+            try await site["db2"].execute(
+                "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'; SET GLOBAL rpl_semi_sync_replica_enabled = ON; STOP REPLICA; START REPLICA"
+            )
+            try await site.primary.execute("INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'")
+            try await site["db2"].execute("STOP REPLICA; START REPLICA")
+            let clients = "SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients'"
+            try await eventually("a semi-synchronous replica") { try await site.primary.value(clients) == "1" }
+            try await site.primary.execute("SET PERSIST rpl_semi_sync_source_timeout = 600000, rpl_semi_sync_source_enabled = ON")
+            let before = [try await settings(of: site["db1"]), try await settings(of: site["db2"])]
+            try await site.cluster.startAll()
+            try await site.waitUntilCommitted()
+            try await site.insist("status") { $0.contains("only listens") }
+            #expect(try await site.primary.value(clients) == "1")
+
+            let file = try await apply(site)
+            #expect(try await site.primary.query("SHOW REPLICA STATUS").isEmpty)
+            let writers = site.failoverClients()
+            try await writers.write {
+                try await site.change(to: "db2")
+                try await site.settleServers()
+                try await site.waitFor("nothing to apply", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(0) }
+                try await eventually("the primary to forget its source") {
+                    try await site["db2"].value("SELECT Master_log_name FROM mysql.slave_master_info") == ""
+                }
+                try await site.change(to: "db1")
+                _ = try await writers.nextCommit(after: .now)
+            }
+            try await site.expectAll(writers)
+            #expect(try await run(site, "-c", "blog", "upstream", "stop", "--yes").errors.contains("belongs to the cluster shop"))
+
+            let wrong = try site.folder.writePrivate("wrong", to: "wrong")
+            #expect(try await run(site, "leave", "--yes", "--replica-password-file", wrong).status == .code(1))
+            try await site.settleServers()
+            try await site["db2"].execute("STOP REPLICA")
+            #expect(try await run(site, "leave", "--dry-run", "-o", "json").errors.contains("not_replicating"))
+            try await site["db2"].execute("START REPLICA")
+            let password = try site.folder.writePrivate(Self.replicaUser.password, to: "replica")
+            try await site.insist("leave", "--yes", "--replica-password-file", password)
+            await site.cluster.kill(site.cluster.nodes.map(\.name))
+            try await site.primary.execute("INSERT INTO safe.t VALUES (-1, 0)")
+            try await site.settleReplicas()
+            for (server, former) in zip(site.servers, before) {
+                let now = try await settings(of: server)
+                #expect(Set(now).symmetricDifference(former) == [], "\(server.name)")
+            }
+        }
+
+        @Test("the successor of a dead primary is refused with old data, and takes its place with a copy")
+        func successor() async throws {
+            let site = try await plainSite(nodes: 1)
+            try await site.cluster.startAll()
+            _ = try await apply(site)
+            let (backup, dead) = (try await site.primary.executedGTIDSet(), site.primary)
+            try await dead.execute(
+                "INSERT INTO safe.t VALUES (1, 0); CREATE TABLE safe.m (id INT) ENGINE=MyISAM; INSERT INTO safe.m VALUES (1)")
+            try await site.settleReplicas()
+            await dead.kill()
+            try await site.insist("failover", "--force", "--to", "db2")
+
+            let new = try await MySQLServer.start("new", options: Self.options + ["--server-id=\(dead.serverID)"])
+            try await new.execute("SET sql_log_bin = 0; CREATE DATABASE old; SET GLOBAL gtid_purged = '\(backup)'")
+            let (root, url) = ("mysql://root@127.0.0.1:\(new.port)", "mysql://kingbus@127.0.0.1:\(new.port)")
+            let before = try await settings(of: new)
+            #expect(try await run(site, "attach", root, "--run").errors.contains("carry its server_id"))
+            try await site.insist("servers", "remove", "db1")
+            #expect(try await run(site, "servers", "add", "db1", root, "--yes").errors.contains("carry its server_id"))
+
+            let password = site.folder.path("password")
+            func clone(_ name: String = "db1", _ last: String = "--yes") async throws -> CommandResult {
+                try await run(site, "servers", "add", name, url, "--password-file", password, "--clone", "--login", "root", last)
+            }
+            #expect(try await clone().errors.contains("safe.m (MyISAM)"))
+            try await site["db2"].execute("ALTER TABLE safe.m ENGINE=InnoDB; REVOKE BACKUP_ADMIN ON *.* FROM kingbus")
+            #expect(try await clone().errors.contains("GRANT BACKUP_ADMIN"))
+            try await site["db2"].execute("GRANT BACKUP_ADMIN ON *.* TO kingbus")
+            #expect(try await clone("db2").errors.contains("db2 is the primary"))
+            #expect(try await clone("db1", "--dry-run").text.contains("DELETE its databases old"))
+            #expect(try await clone("db1", "--log-level=error").status == .code(64))
+            #expect(try await settings(of: new) == before)
+
+            // Nothing supervises the server, so it ends after the copy.
+            async let result = clone()
+            try await eventually("the server to end", within: .seconds(300)) { new.errorLog.contains("Shutdown complete") }
+            await new.kill()
+            try await new.start()
+            let cloned = try await result
+            #expect(cloned.status == .code(0), "\(cloned.errors)")
+            try await site["db2"].execute("INSERT INTO safe.t VALUES (2, 0)")
+            try await new.waitToApply(try await site["db2"].executedGTIDSet())
+            #expect(try await new.tableChecksums("safe") == site["db2"].tableChecksums("safe"))
+            try await site.insist("status") { $0.hasSuffix("healthy\n") }
+        }
+
+        @Test("a node accepts the files of init and install, and addresses of two clusters are noticed")
+        func bundles() async throws {
+            let folder = try TemporaryFolder("init")
+            func control(_ arguments: String...) async throws -> CommandResult {
+                try await Command.run(
+                    "/usr/bin/env",
+                    ["-C", folder.path("."), "XDG_CONFIG_HOME=\(folder.path("config"))", Repository.program("kingbus-ctl")] + arguments)
+            }
+            let (first, second) = (
+                try NodeProcess("a", upstreamPort: nil, as: .init(), flags: []),
+                try NodeProcess("b", upstreamPort: nil, as: .init(), flags: [])
+            )
+            for node in [first, second] { try await node.start() }
+            // A node that is too busy to answer at once is not compared.
+            try await eventually("two clusters to be noticed") {
+                try await control("--admin", "\(first.adminURL),\(second.adminURL)", "status").errors.contains("two clusters")
+            }
+
+            #expect(try await control("init", "shop", "--nodes", "127.0.0.1").status == .code(0))
+            let install = ["install", folder.path("shop/127.0.0.1.bundle"), "--prefix", folder.path("machine")]
+            try await Command.succeed(Repository.program("kingbus-node"), install)
+            let options = folder.path("machine/etc/kingbus/shop/kingbus.yaml")
+            let check = try await Command.succeed(Repository.program("kingbus-node"), ["--config", options, "--check-config"])
+            #expect(check.text == "the configuration can be used\n", "\(check.errors)")
+
+            // A second run keeps what a person has changed.
+            _ = try folder.write("another\n", to: "machine/etc/kingbus/shop/token")
+            #expect(try await control("init", "shop", "--renew").status == .code(0))
+            try await Command.succeed(Repository.program("kingbus-node"), install)
+            #expect(folder.text("machine/etc/kingbus/shop/token") == "another\n")
+            try FileManager.default.removeItem(atPath: folder.path("shop"))
+            #expect(try await control("init", "shop", "--nodes", "127.0.0.1").status == .code(0))
+            #expect(try await Command.run(Repository.program("kingbus-node"), install).errors.contains("another cluster"))
+        }
+    }
+}
