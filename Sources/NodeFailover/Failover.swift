@@ -200,7 +200,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         // Each server that is added begins at the next node.
         let first = settings.failover.servers.count % sources.serving.count
         let nodes = sources.serving[first...] + sources.serving[..<first] + sources.lost.sorted { "\($0)" < "\($1)" }
-        return NodeLogin(nodes: nodes.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, password: SecretBytes(password.utf8))
+        return NodeLogin(
+            nodes: nodes.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, password: SecretBytes(password.utf8),
+            staleSource: settings.formerSettings.last(where: \.wasPrimary)?.channel?.source)
     }
 
     /// Notes that a person's request begins or ends to change a server.

@@ -51,6 +51,14 @@ import Testing
             subject.replica.facts.variables["group_replication_group_name"] = "g"
         },
         Case(title: "a server with clients", code: "in_use") { subject, _ in subject.clients = ["app@web1"] },
+        Case(title: "a server that was promoted by hand", code: "in_use", name: "db2", address: "db2:3306") { subject, _ in
+            (subject.replica.facts.serverUUID, subject.clients) = ("u-db2", ["app@web1"])
+        },
+        Case(title: "a lone primary without clients at the moment", code: "in_use") { subject, _ in
+            let uuid = "00000000-0000-0000-0000-000000000077"
+            (subject.replica.facts.serverUUID, subject.databases) = (uuid, ["blog"])
+            subject.replica.facts.executed = (try? GTIDSet(parsing: "\(uuid):1-9")) ?? GTIDSet()
+        },
         Case(title: "the primary's server_id", code: "server_settings") { subject, _ in subject.replica.facts.serverID = 1 },
         Case(title: "no GTIDs", code: "server_settings") { subject, _ in subject.replica.facts.variables["gtid_mode"] = "OFF" },
         Case(title: "a filter in my.cnf", code: "server_settings") { subject, _ in subject.replica.waitingFilters = ["replicate_do_db": "a"]

@@ -46,6 +46,7 @@ import Testing
     @Test func `the history shows how long a change took, and a hook that has failed`() {
         let event = HistoryEventAnswer(
             number: 1, time: "T", kind: .init(rawValue: "promoted"), message: "m", epoch: 2, seconds: 0.5, hookFailure: "h")
-        #expect(HistoryAnswer(events: [event]).text.hasSuffix("T     promoted  -   m; the change took 0.5 s; the hook has failed: h\n"))
+        #expect(
+            HistoryAnswer(events: [event]).text.hasSuffix("T     promoted  -   m; 0.5 s after the change began; the hook has failed: h\n"))
     }
 }

@@ -8,6 +8,8 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
     package var priority: WholeNumber?
     @Field("Whether the server has just got a copy of another server's data. It then replaces the registered server with this name.")
     package var copied: Bool?
+    @Field("Whether a registered server is to give a copy, and needs the plugin for that.")
+    package var donor: Bool?
     @Field("Whether nothing is changed, and the answer says what would be.")
     package var dryRun: Bool?
     @Field("Only for a dry run: whether to plan for a replica of a primary that is not registered yet.")
@@ -40,6 +42,9 @@ package struct ServerLeaving: RequestParameters, CustomStringConvertible {
 
 /// What Kingbus changes at a server that it takes over or gives back.
 package struct HandoverAnswer: APIObject {
+    /// The code of the error after which a client sends the same request again.
+    package static let workingCode: String = "handover_working"
+
     @Field("The changes, each as a phrase. Empty if there is nothing to do.")
     package var changes: [String] = []
     @Field("What a person should know or do.")

@@ -31,10 +31,10 @@ package struct Handback: Sendable {
     /// - Parameters:
     ///   - keepsReplication: whether only the saved settings are taken back.
     ///   - user: the user that a replica logs in as at the primary; nil for its former one.
-    ///   - isAcknowledging: whether the cluster is among the semi-synchronous replicas of the primary now.
+    ///   - clusterUUID: the `server_uuid` with which the cluster reads from the primary.
     package init(
         of server: RegisteredServer, _ survey: ServerSurvey, in cluster: ClusterSettings, keepsReplication: Bool, user: String? = nil,
-        isAcknowledging: Bool = true
+        clusterUUID: String
     ) {
         self.survey = survey
         (own, model) = (cluster.formerSettings(of: server.serverUUID), cluster.model(for: server))
@@ -50,7 +50,7 @@ package struct Handback: Sendable {
                         + "To keep it, run: SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
                     : "it still replicates from the nodes, and stays read-only until it restarts")
         } else if isPrimary {
-            endWaiting(&former, otherReplicas: facts.semiSyncReplicas - (isAcknowledging ? 1 : 0))
+            endWaiting(&former, otherReplicas: survey.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
             replicate(from: primary, as: user)
             timeout = former.removeValue(forKey: ServerSurvey.timeoutVariable).map { statements(ServerSurvey.timeoutVariable, $0) } ?? []

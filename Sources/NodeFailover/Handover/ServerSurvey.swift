@@ -14,6 +14,8 @@ package struct ServerSurvey: Sendable {
     package var plugins: Set<String> = []
     /// The names of the variables whose values come from my.cnf or the command line.
     var options: Set<String> = []
+    /// The `server_uuid` of each of its semi-synchronous replicas; empty without performance_schema.
+    var acknowledgers: Set<String> = []
     /// Nil without a default channel.
     var channel: FormerSettings.Channel?
 
@@ -32,6 +34,16 @@ package struct ServerSurvey: Sendable {
             "SELECT VARIABLE_NAME FROM performance_schema.variables_info WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC', 'PERSISTED')")
         {
             options = Set(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
+        }
+        if facts.semiSyncReplicas > 0,
+            let rows = try connection.permitted(
+                """
+                SELECT u.VARIABLE_VALUE FROM performance_schema.user_variables_by_thread u JOIN performance_schema.user_variables_by_thread s \
+                USING (THREAD_ID) JOIN performance_schema.threads t USING (THREAD_ID) WHERE u.VARIABLE_NAME IN ('slave_uuid', 'replica_uuid') \
+                AND s.VARIABLE_NAME IN ('rpl_semi_sync_slave', 'rpl_semi_sync_replica') AND t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%'
+                """)
+        {
+            acknowledgers = Set(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
         }
         guard let present = facts.channel,
             let rows = try connection.permitted(
@@ -67,6 +79,17 @@ package struct ServerSurvey: Sendable {
         }
         former.absentPlugins = [ServerPlugin.semiSync, .clone].map(\.name).filter { !plugins.contains($0) }
         former.channel = channel
+        return former
+    }
+
+    /// The record of a server that is to be set up like another one.
+    package func formerSettings(like model: FormerSettings) -> FormerSettings {
+        var former = model
+        former.serverUUID = facts.serverUUID
+        for (name, variable) in model.variables where variable.isOption && !options.contains(facts.name(of: name)) {
+            // Its own my.cnf may lack the line, and it would start writable.
+            former.variables[name] = .init(value: variable.value, persisted: variable.value)
+        }
         return former
     }
 }

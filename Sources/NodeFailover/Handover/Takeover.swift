@@ -5,7 +5,7 @@ import MySQLWire
 
 /// What Kingbus changes at a server before it is registered: the plugins, and the source of a replica. It is a value without IO.
 ///
-///     let takeover = Takeover(of: survey, role: .replica, isCandidate: true, clusterUUID: uuid)
+///     let takeover = Takeover(of: survey, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: uuid)
 ///     try check(takeover.expected)
 ///     try await failover.perform(takeover, at: server)
 package struct Takeover: Sendable {
@@ -14,12 +14,18 @@ package struct Takeover: Sendable {
         case replica
         /// A replica that has just got a copy of another server's data.
         case copy
-        /// A former primary or a held server. Only the leader's tasks may start its replication.
-        case returning
+        /// A replica that was being given back. Its replication may have been left stopped.
+        case leaving
+        /// A former primary, or a server that is held, writable or in maintenance. Only the leader's tasks may change it.
+        case untouched
     }
+
+    /// How much a server needs the plugin for copies. Some builds of MySQL do not have it.
+    package enum CloneNeed: Sendable { case unneeded, wanted, required }
 
     let survey: ServerSurvey
     let role: Role
+    let clone: CloneNeed
     let plugins: [ServerPlugin]
     /// Whether its replication gets the nodes as its source, and is started.
     package let movesReplication: Bool
@@ -27,14 +33,14 @@ package struct Takeover: Sendable {
     /// - Parameters:
     ///   - isCandidate: whether it may become the primary.
     ///   - clusterUUID: the `server_uuid` with which the cluster serves replicas.
-    package init(of survey: ServerSurvey, role: Role, isCandidate: Bool, clusterUUID: String) {
-        (self.survey, self.role) = (survey, role)
+    package init(of survey: ServerSurvey, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String) {
+        (self.survey, self.role, self.clone) = (survey, role, clone)
         let facts = survey.facts
         let needsSemiSync = isCandidate && facts[Requirement.semiSyncSwitch] == nil
-        let needsClone = !survey.plugins.contains(ServerPlugin.clone.name)
-        plugins = role == .returning ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
+        let needsClone = clone != .unneeded && !survey.plugins.contains(ServerPlugin.clone.name)
+        plugins = role == .untouched ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
         let isAttached = facts.channel.map { $0.sourceUUID == clusterUUID && !$0.isRefused } ?? false
-        movesReplication = role == .copy || role == .replica && !isAttached
+        movesReplication = role == .copy || role == .leaving || role == .replica && !isAttached
     }
 
     /// The server as it will be afterwards.
@@ -51,6 +57,14 @@ package struct Takeover: Sendable {
         }
         facts.checkRequirements()
         return facts
+    }
+
+    /// What `leave` will not bring back.
+    package var warnings: [String] {
+        guard role == .replica, movesReplication, let channel = survey.facts.channel, survey.channel?.user != ClusterSettings.serverUser
+        else { return [] }
+        return (channel.usesGTIDs ? [] : ["it will replicate by GTIDs instead of positions, also after leave"])
+            + (survey.replica.sources.isEmpty ? [] : ["its list of sources is replaced, and leave does not bring it back"])
     }
 
     /// Each change as a phrase, with those that the registration makes.
@@ -76,34 +90,41 @@ package struct Takeover: Sendable {
 extension ServerSession {
     /// Each step can be repeated. If the replica cannot connect to the nodes, it gets its former source back.
     func perform(_ takeover: Takeover, _ login: NodeLogin?) throws(ServerTaskError) {
-        let facts = takeover.survey.facts
-        for plugin in takeover.plugins {
-            // Only `servers add --clone` needs that one, and some builds of MySQL do not have it.
-            do throws(ServerTaskError) { try runTogether(facts.despiteReadOnly([plugin.installation])) } catch {
-                if plugin != .clone { throw error }
+        // The leader may have opened the server before this session had the lock.
+        let before = try survey()
+        for plugin in takeover.plugins where !before.plugins.contains(plugin.name) {
+            do throws(ServerTaskError) { try runTogether(before.facts.despiteReadOnly([plugin.installation])) } catch {
+                if plugin != .clone || takeover.clone == .required { throw error }
             }
         }
         guard takeover.movesReplication else { return }
         guard let login else { throw ServerTaskError(reason: "no node's MySQL port is known") }
         // It applies nothing while it waits for ACKs, and so STOP REPLICA would wait, too.
-        if facts.waitsForACK { try run("SET PERSIST \(facts.name(of: Requirement.semiSyncSwitch)) = OFF") }
-        try run("SET SESSION lock_wait_timeout = 3")
-        try run("SET GLOBAL super_read_only = ON")
+        if before.facts.waitsForACK { try run("SET PERSIST \(before.facts.name(of: Requirement.semiSyncSwitch)) = OFF") }
+        try makeReadOnly()
+        let secret = try? run("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")
+        do throws(ServerTaskError) { try replicate(after: login.statements(at: before.replica)) } catch {
+            guard takeover.role != .copy, let former = before.channel, former.user != ClusterSettings.serverUser, let secret,
+                !secret.rows.isEmpty
+            else { throw error }
+            try setBack(to: before, former, password: secret.text(row: 0, column: 0) ?? "")
+            throw ServerTaskError(reason: "\(error.reason); its source is \(former.source) again")
+        }
         if takeover.role == .copy {
             try runTogether(["skip_replica_start", "clone_valid_donor_list"].map { "RESET PERSIST IF EXISTS \($0)" })
         }
-        let secret = try? run("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")
-        do throws(ServerTaskError) { try replicate(after: login.statements(at: takeover.survey.replica)) } catch {
-            guard takeover.role == .replica, facts.isReplicating, takeover.survey.channel?.user != ClusterSettings.serverUser,
-                let former = takeover.survey.channel, let secret, !secret.rows.isEmpty, let now = try? survey()
-            else { throw error }
-            let timeout = takeover.survey.formerSettings(asPrimary: false)?.variables[ServerSurvey.timeoutVariable]
-            let statements =
-                Handback.statements(setting: ServerSurvey.timeoutVariable, to: timeout, at: now.facts)
-                + former.statements(at: now.replica, password: secret.text(row: 0, column: 0) ?? "")
-            try runTogether(["STOP REPLICA"] + statements + ["START REPLICA"])
-            throw ServerTaskError(reason: "\(error.reason); it replicates from \(former.source) again")
-        }
+    }
+
+    /// Undoes the takeover of a replica. It is not registered, so `leave` would not do that.
+    private func setBack(to before: ServerSurvey, _ source: FormerSettings.Channel, password: String) throws(ServerTaskError) {
+        let (now, former) = (try survey(), before.formerSettings(asPrimary: false)?.variables ?? [:])
+        func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
+        var statements = ["STOP REPLICA"] + restoring(ServerSurvey.timeoutVariable)
+        statements += source.statements(at: now.replica, password: password)
+        if before.facts.isReplicating { statements.append("START REPLICA") }
+        statements += restoring("read_only", "super_read_only", Requirement.semiSyncSwitch)
+        statements += before.facts.despiteReadOnly(now.plugins.subtracting(before.plugins).sorted().map { "UNINSTALL PLUGIN \($0)" })
+        try runTogether(statements)
     }
 
     func survey() throws(ServerTaskError) -> ServerSurvey {

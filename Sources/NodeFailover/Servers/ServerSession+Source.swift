@@ -8,6 +8,8 @@ struct NodeLogin: Sendable {
     /// The MySQL ports. The server connects to the first one.
     var nodes: [HostPort]
     var password: SecretBytes
+    /// The source that the first primary still had from its time as a replica before Kingbus, as `host:port`.
+    var staleSource: String?
 
     /// The statements for a server whose replication is stopped.
     func statements(at replica: ReplicaServer) -> [String] {
@@ -22,7 +24,7 @@ extension ServerSession {
     private static let connectTime = Duration.seconds(4)
     private static let connectPollMilliseconds: UInt64 = 150
 
-    /// Sends statements at once, so that the server runs all of them even if this node dies. They may contain a password.
+    /// Sends statements at once, so that a refused one cannot leave replication stopped. They may contain a password.
     ///
     /// - Throws: the first refusal. The later statements have run then, too.
     func runTogether(_ statements: [String]) throws(ServerTaskError) {
@@ -49,7 +51,9 @@ extension ServerSession {
             // One look is not enough: the source may still refuse to send what the replica asks for.
             if channel.isConnected, wasConnected { return }
             wasConnected = channel.isConnected
-            guard wasConnected || .now < end && channel.isReceiving, stopper.pause(milliseconds: Self.connectPollMilliseconds) else {
+            guard wasConnected || .now < end && channel.isReceiving && !channel.isRefused,
+                stopper.pause(milliseconds: Self.connectPollMilliseconds)
+            else {
                 let cause = channel.receiverError.isEmpty ? "it gets no answer" : channel.receiverError
                 throw ServerTaskError(reason: "it cannot replicate from \(channel.source): \(cause)")
             }
@@ -58,9 +62,13 @@ extension ServerSession {
 
     /// Gives a server the nodes as its source if it has none. The first primary needs one only when it has been replaced.
     func createChannel(_ login: NodeLogin?) throws(ServerTaskError) {
-        guard let login, try run("SHOW REPLICA STATUS").rows.isEmpty else { return }
+        let channel = try defaultChannel()
+        guard let login,
+            channel.source.host.isEmpty
+                || "\(channel.source)" == login.staleSource && !channel.hasPosition && !login.nodes.contains(channel.source)
+        else { return }
         let replica: ReplicaServer
         do throws(ClientError) { replica = try ReplicaServer(of: connection) } catch { throw ServerTaskError(reason: error.reason) }
-        try runTogether(login.statements(at: replica))
+        try runTogether(["STOP REPLICA"] + login.statements(at: replica))
     }
 }

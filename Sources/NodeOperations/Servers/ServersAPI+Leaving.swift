@@ -14,6 +14,11 @@ import NodeUpstream
 /// Gives a server back: marks it in the log, so that no task sets anything again, changes it, and only then removes it from the list.
 extension ServersAPI {
     func giveBack(_ name: String, _ leaving: ServerLeaving) async throws(AdminError) -> HandoverAnswer {
+        guard leaving.dryRun != true else { return try await release(name, leaving) }
+        return try await handovers.performAlone(.leaving(name, leaving)) { () throws(AdminError) in try await release(name, leaving) }
+    }
+
+    private func release(_ name: String, _ leaving: ServerLeaving) async throws(AdminError) -> HandoverAnswer {
         try await requireLevel()
         let state = committed.snapshot.state
         // The answer to an earlier request may have been lost.
@@ -27,23 +32,20 @@ extension ServersAPI {
         do throws(NodeError) { survey = try await failover.survey(server) } catch {
             throw .notGivenBack(name, "\(error)", code: "server_unreachable", hint: Self.removeHint(name))
         }
-        try check(server, survey.facts, keepsReplication: keepsReplication, state)
+        try await check(server, survey.facts, keepsReplication: keepsReplication, state)
         let handback = Handback(
             of: server, survey, in: state.settings, keepsReplication: keepsReplication, user: leaving.replicaUser,
-            isAcknowledging: state.settings.upstream.acknowledging != .off && upstream.status.state == .running)
+            clusterUUID: "\(state.serverUUID)")
         var answer = HandoverAnswer(survey)
         (answer.changes, answer.warnings, answer.statements) = (handback.changes, handback.warnings, handback.script)
         guard leaving.dryRun != true else { return answer }
         try await proposer.change { [sealer] settings in
             guard settings.setLeaving(true, of: name) else { throw AdminError.isPrimary(name) }
-            guard !keepsReplication else { return }
-            // Another primary would leave the replicas behind that read from this one.
-            settings.failover.isAutomatic = false
-            try sealer.makeServerLogin(in: &settings)
+            if !keepsReplication { try sealer.makeServerLogin(in: &settings) }
         }
         if !keepsReplication {
             try await endReplication(
-                of: server, handback, isPrimary: isPrimary, wasAutomatic: state.settings.failover.isAutomatic,
+                of: server, handback, isPrimary: isPrimary,
                 password: leaving.replicaPassword)
         }
         do throws(NodeError) { if let warning = try await failover.restore(handback, at: server) { answer.warnings.append(warning) } } catch
@@ -52,7 +54,7 @@ extension ServersAPI {
         }
         try await proposer.change { settings in
             guard settings.failover[name]?.isLeaving != false, settings.unregister(name) else {
-                throw AdminError.notGivenBack(name, "it was registered again in the meantime", code: "change_in_progress", hint: "")
+                throw AdminError.registeredAgain(name)
             }
             if isPrimary, !keepsReplication { settings.formerSettings = [] }
         }
@@ -64,7 +66,9 @@ extension ServersAPI {
         "Try again when that is corrected. To go on without it, run kingbus-ctl servers remove \(name)."
     }
 
-    private func check(_ server: RegisteredServer, _ facts: ObservedServer, keepsReplication: Bool, _ state: LogState) throws(AdminError) {
+    private func check(_ server: RegisteredServer, _ facts: ObservedServer, keepsReplication: Bool, _ state: LogState)
+        async throws(AdminError)
+    {
         let (name, settings) = (server.name, state.settings.failover)
         // It must go on starting read-only: it may have rows that no other server has, and clients that take it for the primary.
         guard server.standing == .member else {
@@ -82,11 +86,16 @@ extension ServersAPI {
             }
         } else if !server.isLeaving, facts.channel?.isApplying != true {
             throw .notGivenBack(name, "it does not apply transactions", code: "not_replicating", hint: Self.removeHint(name))
+        } else if let purged = try? await failover.survey(primary).facts.purged.subtracting(facts.executed), !purged.isEmpty {
+            // It loses its relay log with its source.
+            throw .notGivenBack(
+                name, "\(primary.name) has purged transactions that it has not applied yet: \(purged.brief)", code: "lacks_transactions",
+                hint: Self.removeHint(name))
         }
     }
 
     /// Lets a replica read from the primary, or ends the primary's waiting for the cluster. If that fails, the server stays.
-    private func endReplication(of server: RegisteredServer, _ handback: Handback, isPrimary: Bool, wasAutomatic: Bool, password: String?)
+    private func endReplication(of server: RegisteredServer, _ handback: Handback, isPrimary: Bool, password: String?)
         async throws(AdminError)
     {
         let refusal: String?
@@ -97,16 +106,26 @@ extension ServersAPI {
                 : try await failover.moveToPrimary(handback, at: server, password: password ?? "")
         } catch { throw .notGivenBack(server.name, "\(error)") }
         if let refusal {
-            try await proposer.change { if $0.setLeaving(false, of: server.name), wasAutomatic { $0.failover.isAutomatic = true } }
+            // An earlier attempt may have made the cluster a listener.
+            try await proposer.change { if $0.setLeaving(false, of: server.name), isPrimary { $0.upstream.setAcknowledging(.on) } }
             let hint =
                 isPrimary ? "See kingbus-ctl status." : "Check --replica-user, its password, and that it may log in from that server."
             throw .notGivenBack(server.name, refusal, hint: hint)
         }
-        if isPrimary { try await proposer.change { $0.upstream.setAcknowledging(.off) } }
+        try await proposer.change { settings in
+            guard settings.failover[server.name]?.isLeaving != false else { throw AdminError.registeredAgain(server.name) }
+            // Another primary would leave the replicas behind that read from this one.
+            settings.failover.isAutomatic = false
+            if isPrimary { settings.upstream.setAcknowledging(.off) }
+        }
     }
 }
 
 extension AdminError {
+    fileprivate static func registeredAgain(_ name: String) -> AdminError {
+        notGivenBack(name, "it was registered again in the meantime", code: "change_in_progress", hint: "")
+    }
+
     fileprivate static func notGivenBack(
         _ name: String, _ reason: String, code: String = "server_refuses", hint: String = "Try again when that is corrected."
     ) -> AdminError {

@@ -16,6 +16,13 @@ extension ServersAPI: HandoverBackend {
     private static let arrivalTime = Duration.seconds(1)
 
     func prepareServer(_ name: String, _ preparation: ServerPreparation) async throws(AdminError) -> HandoverAnswer {
+        guard preparation.dryRun != true else { return try await prepare(name, preparation) }
+        return try await handovers.performAlone(.preparation(name, preparation)) { () throws(AdminError) in
+            try await prepare(name, preparation)
+        }
+    }
+
+    private func prepare(_ name: String, _ preparation: ServerPreparation) async throws(AdminError) -> HandoverAnswer {
         let (isCopy, isDryRun) = (preparation.copied == true, preparation.dryRun == true)
         guard isDryRun || preparation.asReplica != true else { throw .badRequest("\"as_replica\" needs \"dry_run\"") }
         try await requireLevel()
@@ -29,13 +36,15 @@ extension ServersAPI: HandoverBackend {
             return answer
         }
         let settings = committed.snapshot.state.settings
-        let role = role(of: admission, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
+        let role = role(of: admission, survey.facts, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
         if role == .copy { admission.forgetPredecessor() }
         let takeover = Takeover(
             of: survey, role: role, isCandidate: role == .primary || admission.server.priority > 0,
+            clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
             clusterUUID: "\(committed.snapshot.state.serverUUID)")
         var answer = HandoverAnswer(survey)
         answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
+        answer.warnings = takeover.warnings.map { "\(name): \($0)" }
         if admission.known?.isLeaving == true { answer.changes.append("look after it again") }
         if role == .replica, settings.failover.servers.isEmpty {
             try admission.checkSettings(takeover.expected, isFirst: false, serverIDs: [:])
@@ -48,6 +57,9 @@ extension ServersAPI: HandoverBackend {
         guard !isDryRun else { return answer }
         try await remember(survey, admission, isCopy: role == .copy)
         admission.identify(survey.facts)
+        guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
+            throw .notAdded("change_in_progress", "the primary is being replaced", hint: "Try again when that has ended.")
+        }
         do throws(NodeError) { try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
                 "server_refuses", "\(error)", hint: "If it does not reach the nodes, check the network, and their --mysql-advertise.")
@@ -58,10 +70,17 @@ extension ServersAPI: HandoverBackend {
         return answer
     }
 
-    private func role(of admission: ServerAdmission, isCopy: Bool, asReplica: Bool, _ failover: FailoverSettings) -> Takeover.Role {
+    private func role(of admission: ServerAdmission, _ facts: ObservedServer, isCopy: Bool, asReplica: Bool, _ failover: FailoverSettings)
+        -> Takeover.Role
+    {
         guard let primary = failover.primary else { return asReplica ? .replica : .primary }
         if primary.server == admission.server.name, primary.step != .closed { return .primary }
-        return isCopy ? .copy : admission.known?.standing ?? .member == .member ? .replica : .returning
+        guard !isCopy else { return .copy }
+        guard let known = admission.known else { return .replica }
+        guard !known.isLeaving || !facts.isReadOnly && facts.channel == nil else { return .leaving }
+        let isInMaintenance = ["", known.name].contains { failover.maintenance(of: $0, at: UnixTime.now.seconds) != nil }
+        // A person may have promoted one that accepts writes.
+        return known.standing == .member && facts.isReadOnly && !isInMaintenance && primary.step == .open ? .replica : .untouched
     }
 
     /// - Throws: 409 while a member runs an older release.
@@ -138,8 +157,7 @@ extension ServersAPI: HandoverBackend {
             if isCopy {
                 // The copy has changed its settings, and it has the plugins of another server.
                 guard let model = settings.model(for: admission.server) else { return }
-                former = model
-                former.serverUUID = survey.facts.serverUUID
+                former = survey.formerSettings(like: model)
             }
             settings.remember(former)
         }

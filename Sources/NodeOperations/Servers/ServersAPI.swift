@@ -21,6 +21,13 @@ struct ServersAPI: ServersBackend {
     let proposer: SettingsProposer
     let log: LogAPI
     let logger: Logger
+    let handovers = SlowRequests<Handover, HandoverAnswer>()
+
+    /// A request that changes the server with this name.
+    enum Handover: Hashable, Sendable {
+        case preparation(String, ServerPreparation)
+        case leaving(String, ServerLeaving)
+    }
 
     func serversAnswer() -> ServersAnswer { observer.serverOverview().answer }
 
@@ -48,6 +55,9 @@ struct ServersAPI: ServersBackend {
 
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
         var admission = try await admission(of: addition)
+        guard admission.known?.isLeaving != true || !handovers.isWorking else {
+            throw .notAdded("change_in_progress", "it is being given back", hint: "Try again when that has ended.")
+        }
         if admission.known == nil, let survey = try await survey(admission) {
             try await check(survey, as: survey.facts, admission)
             try await remember(survey, admission)

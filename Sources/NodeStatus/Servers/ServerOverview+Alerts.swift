@@ -241,7 +241,7 @@ extension ServerOverview {
                 "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE."
                     + (server.standing == .member
                         ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
-                    + (isPrimary(server) ? "" : " " + Self.successor(server))
+                    + (isPrimary(server) || view.facts[name] != nil ? "" : " " + Self.successor(server))
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)

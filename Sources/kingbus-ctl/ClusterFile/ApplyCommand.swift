@@ -9,7 +9,8 @@ struct ApplyCommand: CtlCommand {
         abstract: "Makes a cluster as its file describes it: servers, failover, retention, archive and users.",
         discussion: """
             The command prints what it will change, also at each MySQL server, and asks. It is safe to repeat. The file never says which \
-            server is the primary, so a failover does not change it. A setting that the file leaves out stays as it is.
+            server is the primary, so a failover does not change it. A setting that the file leaves out stays as it is, \
+            but a listed server or user gets the defaults.
 
               cluster: shop
               nodes: [kb1, kb2, kb3]

@@ -27,8 +27,8 @@ struct CloneCopy {
         /// With the bytes that are copied, and all bytes.
         case copying(UInt64, of: UInt64)
         case failed(String)
-        /// The server has started with the copy, and does not replicate yet.
-        case complete
+        /// The server has started with the copy, and is not registered with it yet. It is untouched if it has committed nothing since.
+        case complete(isUntouched: Bool)
     }
 
     /// How long the server may need to start with the copy.
@@ -57,7 +57,8 @@ struct CloneCopy {
             rows = try connection.query(
                 """
                 SELECT s.STATE, s.ERROR_MESSAGE, v.VARIABLE_SOURCE, (SELECT SUM(DATA) FROM performance_schema.clone_progress), \
-                (SELECT SUM(ESTIMATE) FROM performance_schema.clone_progress) FROM performance_schema.clone_status s, \
+                (SELECT SUM(ESTIMATE) FROM performance_schema.clone_progress), s.GTID_EXECUTED, @@GLOBAL.gtid_executed \
+                FROM performance_schema.clone_status s, \
                 performance_schema.variables_info v JOIN performance_schema.persisted_variables p USING (VARIABLE_NAME) \
                 WHERE v.VARIABLE_NAME = '\(marker)' AND s.BEGIN_TIME >= v.SET_TIME - INTERVAL 1 SECOND
                 """)
@@ -67,9 +68,11 @@ struct CloneCopy {
             return .none
         }
         guard !rows.rows.isEmpty else { return .none }
-        let values = (0..<5).map { rows.text(row: 0, column: $0) ?? "" }
+        let values = (0..<7).map { rows.text(row: 0, column: $0) ?? "" }
         if values[0] == "Failed" { return .failed(values[1]) }
-        if values[0] == "Completed", values[2] == "PERSISTED" { return .complete }
+        if values[0] == "Completed", values[2] == "PERSISTED" {
+            return .complete(isUntouched: (try? GTIDSet(parsing: values[5])) == (try? GTIDSet(parsing: values[6])))
+        }
         return .copying(UInt64(values[3]) ?? 0, of: UInt64(values[4]) ?? 0)
     }
 
@@ -84,9 +87,15 @@ struct CloneCopy {
         let (connection, login): (MySQLConnection, Login)
         do throws(ClientError) { (connection, login) = try connect() } catch { throw ClusterError(error) }
         // The copy brings the donor's channel. It must not start before the leader has checked the server, and no client may write there.
-        let statements =
-            facts.despiteReadOnly(missing.map(\.installation)) + (facts.isReplicating ? ["STOP REPLICA"] : []) + Requirement.readOnlyStart
-            + ["SET PERSIST_ONLY skip_replica_start = ON", "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address)"))"]
+        var statements = facts.isReplicating ? ["STOP REPLICA"] : []
+        // It would refuse plugins, and the deletion of its tables. `read_only` stays on.
+        if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = OFF") }
+        // A server cannot have the old and the new plugin for semi-synchronous replication together.
+        let rivals = recipient.plugins.filter { plugin in
+            missing.contains { ReplicationWords.oldName(of: $0.name) == ReplicationWords.oldName(of: plugin.name) }
+        }
+        statements += rivals.map { "UNINSTALL PLUGIN \($0.name)" } + missing.map(\.installation) + Requirement.readOnlyStart
+        statements += ["SET PERSIST_ONLY skip_replica_start = ON", "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address)"))"]
         let password = donor.password?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
         let clone =
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
@@ -94,7 +103,7 @@ struct CloneCopy {
         do throws(ClientError) {
             try connection.useStandardSession()
             for statement in statements { try connection.query(statement) }
-        } catch { throw failure(error.reason, of: recipient, installed: missing) }
+        } catch { throw failure(error.reason, of: recipient) }
         let end = Ending()
         WorkerThread {
             do throws(ClientError) {
@@ -114,7 +123,7 @@ struct CloneCopy {
             if error?.code == .server(Self.noRestart) {
                 report("the copy is complete, and nothing starts MySQL again at \(connection.endpoint); start it now")
             } else if let error, error.code != .closed, error.code != .unreachable, error.code != .silent {
-                throw failure(error.failure(of: clone), of: recipient, installed: missing)
+                throw failure(error.failure(of: clone), of: recipient)
             }
             return try await wait()
         }
@@ -157,7 +166,7 @@ struct CloneCopy {
     }
 
     /// Sets the recipient back if it still has its data, and returns the error.
-    private func failure(_ reason: String, of recipient: CloneSubject, installed: [ServerPlugin]) -> ClusterError {
+    private func failure(_ reason: String, of recipient: CloneSubject) -> ClusterError {
         let facts = recipient.facts
         let hint = "correct that, and run the command again"
         guard let connection = try? connect().connection, let now = try? CloneSubject(of: connection),
@@ -171,8 +180,11 @@ struct CloneCopy {
             facts.persisted?[name].map { "SET PERSIST_ONLY \(name) = \(name == Self.marker ? SQLText.quoted($0) : $0)" }
                 ?? "RESET PERSIST IF EXISTS \(name)"
         }
-        let plugins = facts.despiteReadOnly(installed.filter(now.plugins.contains).map { "UNINSTALL PLUGIN \($0.name)" })
-        for statement in saved + plugins + (facts.isReplicating ? ["START REPLICA"] : []) { _ = try? connection.query(statement) }
+        var statements = saved + now.plugins.filter { !recipient.plugins.contains($0) }.map { "UNINSTALL PLUGIN \($0.name)" }
+        statements += recipient.plugins.filter { !now.plugins.contains($0) }.map(\.installation)
+        if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = ON") }
+        if facts.isReplicating { statements.append("START REPLICA") }
+        for statement in statements { _ = try? connection.query(statement) }
         return ClusterError(
             .failure, "the copy has failed, and the server has its data: \(reason)", hint: hint, reason: Self.unchangedReason)
     }

@@ -2,10 +2,11 @@ import ClusterAPI
 import Common
 import MySQLClient
 import MySQLWire
+import NodeBase
 
 /// A server that is to give or to get a copy of the data, as it reports itself.
 ///
-/// `CLONE INSTANCE` overwrites any server, also one with `super_read_only`. So the checks here are the only ones.
+/// `CLONE INSTANCE` asks nothing before it deletes the data. So the checks here are the only ones.
 struct CloneSubject {
     private static let systemDatabases = ["mysql", "sys", "performance_schema", "information_schema"]
 
@@ -45,6 +46,12 @@ struct CloneSubject {
         if let use = otherUse(among: servers.servers.map(\.serverUUID) + [status.serverUUID ?? ""], isRegistered: same != nil, status) {
             return refuse("in_use", use, "check the address; if the server is no longer needed there, end that first")
         }
+        // Its clients may connect only now and then.
+        if !facts.isReadOnly, !databases.isEmpty, case let own = surplus(status), !own.isEmpty {
+            return refuse(
+                "in_use", "it accepts writes, and has transactions that the cluster does not have: \(own.brief)",
+                "check the address; if nobody needs its data, run there: SET GLOBAL read_only = ON")
+        }
         let others = status.replicas.filter { $0.serverUUID != nil && $0.serverUUID != facts.serverUUID }.map(\.serverID)
         if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {
             return refuse("server_settings", "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
@@ -59,6 +66,11 @@ struct CloneSubject {
         return nil
     }
 
+    /// The transactions that it has committed itself, and that the cluster does not have.
+    func surplus(_ status: StatusAnswer) -> GTIDSet {
+        facts.executed.committed(at: facts.serverUUID).subtracting((try? status.set(status.executedGTIDSet)) ?? GTIDSet())
+    }
+
     /// How another replica set uses the server, as a clause; nil if none is seen to.
     private func otherUse(among own: [String], isRegistered: Bool, _ status: StatusAnswer) -> String? {
         if facts.isGroupMember { return "it is a member of Group Replication" }
@@ -70,7 +82,7 @@ struct CloneSubject {
         }) {
             return "it has \(channel.source) as its source, which is not a server of this cluster"
         }
-        return isRegistered || clients.isEmpty ? nil : "clients use it: \(Wording.list(Set(clients)))"
+        return isRegistered && facts.isReadOnly || clients.isEmpty ? nil : "clients use it: \(Wording.list(Set(clients)))"
     }
 
     /// Why the server could not be registered with a copy; nil if it could. The copy brings the accounts, the plugins and the channel.

@@ -37,11 +37,9 @@ struct LeaveCommand: CtlCommand {
     @Flag(name: .customLong("print"), help: "Change nothing, and print the SQL for each server. If no node answers, it prints general SQL.")
     var printsSQL = false
 
-    /// For a day on which all nodes are lost.
-    private static let generalScript = """
-        -- No node answers, so the former settings are not known. Stop all nodes before you run this.
-
-        -- On each replica. Fill in the primary, the user and the password.
+    /// For a server whose former settings cannot be found, as on a day on which all nodes are lost.
+    private static let replicaScript = """
+        -- Fill in the primary, the user and the password.
         STOP REPLICA;
         SET GLOBAL replica_net_timeout = DEFAULT;
         CHANGE REPLICATION SOURCE TO SOURCE_HOST='…', SOURCE_PORT=3306, SOURCE_USER='…', SOURCE_PASSWORD='…', SOURCE_AUTO_POSITION=1,
@@ -51,7 +49,10 @@ struct LeaveCommand: CtlCommand {
         RESET PERSIST IF EXISTS replica_net_timeout;
         RESET PERSIST IF EXISTS skip_replica_start;
 
-        -- On the primary. The first statement reports all waiting commits as done.
+        """
+
+    private static let primaryScript = """
+        -- The first statement reports all waiting commits as done.
         SET GLOBAL rpl_semi_sync_source_enabled = OFF;
         SET GLOBAL read_only = OFF;
         RESET REPLICA ALL;
@@ -71,9 +72,17 @@ struct LeaveCommand: CtlCommand {
         if printsSQL, !status.hasLeader || !status.hasHandover { return printGeneralScript() }
         try status.requireHandover(for: "leave")
         let answer = try await client.get("/v1/servers").decoded(ServersAnswer.self)
+        if printsSQL, answer.servers.isEmpty { return printGeneralScript() }
         let servers =
             answer.servers.filter { $0.name != answer.primary.server } + answer.servers.filter { $0.name == answer.primary.server }
-        guard !servers.isEmpty || !status.upstream.semiSync else {
+        let isUpstreamKnown = status.upstream.state == .running || status.upstream.host == nil || status.upstream.listens == true
+        guard status.hasLeader, !servers.isEmpty || isUpstreamKnown else {
+            throw ClusterError(
+                status.hasLeader ? .failure : .unreachable,
+                "the cluster \(status.hasLeader ? "does not read from its upstream" : "has no leader"), so it is not known whether commits wait for it",
+                hint: "see kingbus-ctl status; leave --print has the SQL for leaving by hand")
+        }
+        guard !servers.isEmpty || !status.upstream.semiSync || status.upstream.listens == true else {
             throw ClusterError(
                 .failure, "no server is registered, but the commits of \(status.upstream.host ?? "the upstream") wait for the cluster",
                 hint: "run there: SET PERSIST rpl_semi_sync_source_enabled = OFF; or let its own replicas acknowledge, and run kingbus-ctl "
@@ -81,14 +90,18 @@ struct LeaveCommand: CtlCommand {
         }
         var request = ServerLeaving()
         (request.replicaUser, request.dryRun) = (replicaUser, true)
-        var plans: [(name: String, plan: HandoverAnswer)] = []
-        for server in servers { plans.append((server.name, try await client.leave(server.name, request))) }
         guard !printsSQL else {
-            let parts = plans.map { "\n-- On \($0.name):\n" + $0.plan.statements.map { $0 + ";\n" }.joined() }
-            Terminal.write(
-                Array(("-- For the servers as they are now. Stop all nodes first, and fill in each password.\n" + parts.joined()).utf8))
+            var text = "-- For the servers as they are now. Stop all nodes first, and fill in each password.\n"
+            for server in servers {
+                text +=
+                    "\n-- On \(server.name):\n"
+                    + (try await script(for: server, isPrimary: server.name == answer.primary.server, request, client))
+            }
+            Terminal.write(Array(text.utf8))
             return .success
         }
+        var plans: [(name: String, plan: HandoverAnswer)] = []
+        for server in servers { plans.append((server.name, try await client.leave(server.name, request))) }
         let balancers = "load balancers that ask the nodes will refuse each server that has left; change them first"
         let changes = plans.flatMap { name, plan in plan.changes.map { "\(name): \($0)" } + ["\(name): remove it from the list"] }
         guard try confirmation.allows(changes, warnings: servers.isEmpty ? [] : [balancers], connection.output) else { return .success }
@@ -106,8 +119,8 @@ struct LeaveCommand: CtlCommand {
             do throws(ClusterError) {
                 warnings += try await client.leave(server.name, request).warnings.map { "\(server.name): \($0)" }
             } catch {
-                if server.name != servers[0].name {
-                    warn("some servers have left, and automatic failover is off; run leave again, or apply")
+                if answer.automatic, (try? await client.get("/v1/servers").decoded(ServersAnswer.self))?.automatic != true {
+                    warn("automatic failover ends when the first replica has left; run leave again, or apply")
                 }
                 throw error
             }
@@ -125,8 +138,19 @@ struct LeaveCommand: CtlCommand {
         return .success
     }
 
+    private func script(for server: ServerStatus, isPrimary: Bool, _ request: ServerLeaving, _ client: AdminClient)
+        async throws(ClusterError) -> String
+    {
+        guard server.standing == .member else { return "-- It may have rows that no other server has. Give it a new copy of the data.\n" }
+        do throws(ClusterError) { return try await client.leave(server.name, request).statements.map { $0 + ";\n" }.joined() } catch {
+            guard ["server_unreachable", "not_replicating", "lacks_transactions"].contains(error.reason) else { throw error }
+            return "-- General SQL: \(error.message.onOneLine)\n" + (isPrimary ? Self.primaryScript : Self.replicaScript)
+        }
+    }
+
     private func printGeneralScript() -> CtlOutcome {
-        Terminal.write(Array(Self.generalScript.utf8))
+        let heading = "-- The former settings are not known. Stop all nodes before you run this.\n"
+        Terminal.write(Array("\(heading)\n-- On each replica:\n\(Self.replicaScript)\n-- On the primary:\n\(Self.primaryScript)".utf8))
         return .success
     }
 }

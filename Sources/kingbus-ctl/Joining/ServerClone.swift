@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import MySQLClient
 import MySQLWire
+import NodeBase
 
 /// `servers add --clone`: gives a server a copy of another one's data, and registers it.
 struct ServerClone {
@@ -21,7 +22,7 @@ struct ServerClone {
         let (recipient, state) = try await checkedRecipient()
         let rest = ["\(name): let it replicate from the nodes, make it read-only, and register it"]
         switch state {
-        case .complete where !recipient.facts.isReplicating, .copying:
+        case .complete(isUntouched: true), .copying:
             guard try allows(["\(name): go on with the copy that was begun"] + rest) else { return nil }
             try await copy.wait()
         default:
@@ -64,6 +65,8 @@ struct ServerClone {
     /// - Returns: false after a dry run.
     private func makeCopy(for recipient: CloneSubject, _ rest: [String]) async throws(ClusterError) -> Bool {
         var donor = try await checkedDonor(for: recipient)
+        let surplus = recipient.surplus(try await client.get("/v1/status").decoded(StatusAnswer.self))
+        let rest = (surplus.isEmpty ? [] : ["\(name): LOSE the transactions that only it has: \(surplus.brief)"]) + rest
         let deleted =
             recipient.databases.isEmpty ? "it has no databases" : "DELETE its databases \(recipient.databases.joined(separator: ", "))"
         guard try allows(["\(name): \(deleted); replace all its data and accounts with a copy of \(donor.name), and restart it"] + rest)
@@ -82,7 +85,7 @@ struct ServerClone {
             donor = try await checkedDonor(for: now)
             if !donor.plugins.contains(.clone) {
                 let addition = ServerAddition(name: donor.name, url: donor.login.url.withoutPassword)
-                try await ServerJoin(addition: addition, client: client, report: join.report).run()
+                try await ServerJoin(addition: addition, client: client, report: join.report).prepareDonor()
                 donor.plugins.append(.clone)
             }
             // The copy must have all transactions of a predecessor with the same server_id.

@@ -39,6 +39,13 @@ struct ServerJoin {
         return try await client.insist("/v1/servers", addition)
     }
 
+    /// Installs the plugin with which a registered server gives a copy.
+    func prepareDonor() async throws(ClusterError) {
+        var request = ServerPreparation(addition)
+        request.donor = true
+        _ = try await client.insist(path, request)
+    }
+
     /// Lets the cluster read what the primary has. If the server were registered before, all its commits would wait for as long as that takes.
     ///
     /// It returns early if the cluster cannot read from the server. Commits do not wait then, and an alert has the reason.
@@ -72,9 +79,14 @@ struct ServerJoin {
 extension AdminClient {
     /// Sends a change that can be repeated, again if the leader changes or needs longer than a request may take.
     func insist(_ path: String, _ body: some RequestParameters) async throws(ClusterError) -> Answer {
-        let end = ContinuousClock.now + .seconds(40)
+        var end = ContinuousClock.now + .seconds(40)
         while true {
             do throws(ClusterError) { return try await post(path, body) } catch {
+                // The leader's work has a time limit of its own.
+                guard error.reason != HandoverAnswer.workingCode else {
+                    end = .now + .seconds(40)
+                    continue
+                }
                 let reasons = ["no_leader", "leader_timeout", "leader_unreachable", "undecided", Self.searchingReason]
                 guard reasons.contains(error.reason ?? ""), .now < end else { throw error }
                 try? await Task.sleep(for: .milliseconds(500))

@@ -75,10 +75,8 @@ extension ServersCommand {
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
             let server = try UpstreamURLs(parsing: [url])
-            let known = try ClusterAccess(connection).passwordFile
-            let file = passwordFile ?? (server.password == nil ? known : nil)
             var addition = ServerAddition(
-                name: name, url: server.urls[0], password: try server.password(file: file, connection.logLevel), priority: priority)
+                name: name, url: server.urls[0], password: try await password(for: server, client), priority: priority)
             addition.zone = zone
             let join = ServerJoin(addition: addition, client: client, report: report)
             guard let answer = clone ? try await copy(join) : try await add(join) else { return .success }
@@ -87,6 +85,19 @@ extension ServersCommand {
                 return "\(name) is registered\n" + problems.map { "to do: \($0)\n" }.joined()
             }
             return .success
+        }
+
+        /// - Returns: nil if the leader is to use the stored one.
+        private func password(for server: UpstreamURLs, _ client: AdminClient) async throws(ClusterError) -> String? {
+            // With --login, MYSQL_PWD is that user's password.
+            let isGiven =
+                passwordFile ?? server.password != nil
+                || login == nil && Environment()["KINGBUS_UPSTREAM_PASSWORD"] ?? Environment()["MYSQL_PWD"] != nil
+            guard !isGiven, let file = try ClusterAccess(connection).passwordFile else {
+                return try server.password(file: passwordFile, connection.logLevel)
+            }
+            let registered = try await client.get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
+            return registered?.url == server.urls[0] && !clone ? nil : try SecretFile.read(file)
         }
 
         /// - Returns: nil after a dry run.
@@ -100,7 +111,10 @@ extension ServersCommand {
             }
             let plan = try await join.plan()
             let known = try await join.client.get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
-            // As before, new values for a registered server need no question.
+            // A script that gives a registered server new values must not change more than these.
+            guard known == nil || plan.needsPreparation || confirmation.yes || confirmation.dryRun || Terminal.canAsk else {
+                return try await join.client.post("/v1/servers", join.addition)
+            }
             let changes = plan.changes + (confirmation.dryRun ? known?.differences(to: join.addition) ?? [] : [])
             guard
                 try confirmation.allows(

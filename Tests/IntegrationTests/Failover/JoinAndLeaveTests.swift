@@ -9,8 +9,8 @@ extension IntegrationTests {
         private static let replicaUser = MySQLServer.Account(name: "plain")
 
         /// db1 is the primary of db2. The nodes are not started yet.
-        private func plainSite(nodes: Int) async throws -> Site {
-            let site = try await Site([("db1", Self.options), ("db2", Self.options)], nodes: nodes, as: Site.failoverAccount)
+        private func plainSite(nodes: Int, flags: [String] = []) async throws -> Site {
+            let site = try await Site([("db1", Self.options), ("db2", Self.options)], nodes: nodes, as: Site.failoverAccount, flags: flags)
             try await site.primary.execute(
                 """
                 CREATE USER kingbus IDENTIFIED BY '\(site.account.password)'; \(Site.failoverGrants);
@@ -39,10 +39,24 @@ extension IntegrationTests {
                 """)
         }
 
-        /// Writes the cluster's file, and applies it.
-        private func apply(_ site: Site) async throws -> String {
+        /// Kills a command a little later each time, until it succeeds.
+        private func killAndRepeat(_ site: Site, _ arguments: String...) async throws {
+            let (program, words) = try site.cluster.controlCommand(arguments)
+            let environment: [String: String?] = ["XDG_CONFIG_HOME": site.folder.path("config")]
+            var (seconds, errors) = (0.02, "")
+            while seconds < 240 {
+                let result = try await Command.run(
+                    "/usr/bin/timeout", ["--foreground", "--signal=KILL", "\(seconds)", program] + words, environment: environment,
+                    within: .seconds(300))
+                if result.status == .code(0) { return }
+                (seconds, errors) = (seconds * 1.2, result.errors)
+            }
+            throw CommandFailed(description: "\(arguments[0]) does not succeed: \(errors)")
+        }
+
+        private func writeFile(_ site: Site) throws -> String {
             _ = try site.folder.writePrivate(site.account.password, to: "password")
-            let file = try site.folder.write(
+            return try site.folder.write(
                 """
                 cluster: shop
                 nodes: [\(site.cluster.nodes.map(\.adminURL).joined(separator: ", "))]
@@ -51,6 +65,11 @@ extension IntegrationTests {
                   db2: \(site.url(of: "db2", user: "kingbus"))
                   db1: \(site.url(of: "db1", user: "kingbus"))
                 """, to: "shop.yaml")
+        }
+
+        /// Writes the cluster's file, and applies it.
+        private func apply(_ site: Site) async throws -> String {
+            let file = try writeFile(site)
             let plan = try await site.waitFor("a plan", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(2) }
             #expect(plan.text.contains("db1: let all its commits wait") && plan.text.contains("the log has no limit"))
             #expect(try await run(site, "apply", file).status == .code(64))
@@ -153,6 +172,51 @@ extension IntegrationTests {
             try await new.waitToApply(try await site["db2"].executedGTIDSet())
             #expect(try await new.tableChecksums("safe") == site["db2"].tableChecksums("safe"))
             try await site.insist("status") { $0.hasSuffix("healthy\n") }
+        }
+
+        @Test("apply, a copy to a registered replica, and leave can be killed and repeated")
+        func killed() async throws {
+            let site = try await plainSite(nodes: 1)
+            let (before, replica) = ([try await settings(of: site["db1"]), try await settings(of: site["db2"])], site["db2"])
+            try await site.cluster.startAll()
+            try await killAndRepeat(site, "apply", try writeFile(site), "--yes")
+            try await site.settleServers()
+
+            try await replica.execute("SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (7, 7); SET GLOBAL super_read_only = ON")
+            let arguments = [
+                "servers", "add", "db2", site.url(of: "db2", user: "kingbus"), "--password-file", site.folder.path("password"), "--clone",
+                "--yes",
+            ]
+            let (program, words) = try site.cluster.controlCommand(arguments)
+            let first = try ChildProcess(
+                program, words, standardOutput: site.folder.path("output"), standardError: site.folder.path("errors"))
+            try await eventually("the server to end", within: .seconds(300)) { replica.errorLog.contains("Shutdown complete") }
+            await first.kill()
+            #expect(site.folder.text("errors").contains("LOSE the transactions that only it has"))
+            await replica.kill()
+            try await replica.start()
+            let second = try await site.cluster.tryControl(arguments)
+            #expect(second.status == .code(0) && second.errors.contains("go on with the copy"), "\(second.errors)")
+            try await site.expectEqualServers()
+
+            try await killAndRepeat(
+                site, "leave", "--yes", "--replica-password-file", try site.folder.writePrivate(Self.replicaUser.password, to: "replica"))
+            for (server, former) in zip(site.servers, before) {
+                let now = try await settings(of: server)
+                #expect(Set(now).symmetricDifference(former) == [], "\(server.name)")
+            }
+        }
+
+        @Test("a replica that cannot reach the nodes is set back")
+        func unreachable() async throws {
+            let site = try await plainSite(nodes: 1, flags: ["--mysql-advertise", "127.0.0.1:\(FreePort.next())"])
+            let (before, file) = (try await settings(of: site["db2"]), try writeFile(site))
+            try await site.cluster.startAll()
+            try await site.waitFor("the refusal", { try await run(site, "apply", file, "--yes") }) { $0.errors.contains("its source is") }
+            let now = try await settings(of: site["db2"])
+            #expect(Set(now).symmetricDifference(before) == [])
+            try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await site.settleReplicas()
         }
 
         @Test("a node accepts the files of init and install, and addresses of two clusters are noticed")

@@ -17,7 +17,7 @@ import Testing
                 "lost_gtid_set":"","nodes":[{"name":"n1","reaches_store":true,"reason":null}],"oldest_time":null,"pending_bytes":null,\
                 "public_keys":[],"purged_gtid_set":null,"read_time":"t","reason":null,\
                 "repaired_segments":1,"retain_age":null,"retain_bytes":null,"segments":0,"state":"writing","timeline":null,"url":"file:///a",\
-                "when_full":"wait"},"cluster_id":"c1","commit_index":42,\
+                "when_full":"wait"},"cluster_id":"c1","cluster_name":"shop","commit_index":42,\
                 "drill":{"every_seconds":null,"failed":{"backup":"b","reason":"r","time":"t"},"held_until":null,\
                 "passed":{"backup":"b","backup_gtid_set":"u:1","backup_time":null,"compared":true,"seconds":1,"time":"t"},\
                 "refusal":null,"state":"failed","summary":"s"},\

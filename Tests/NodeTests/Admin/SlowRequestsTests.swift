@@ -28,6 +28,22 @@ import Testing
         try await eventually { await send(1) { "second" } == "second" }
     }
 
+    @Test func `a change at a server begins only after the one before has ended`() async throws {
+        let (gate, opener) = AsyncStream<Void>.makeStream()
+        @Sendable func change(_ request: Int) async -> String {
+            do {
+                return try await requests.performAlone(request) {
+                    if request == 1 { for await _ in gate {} }
+                    return "done"
+                }
+            } catch { return error.code }
+        }
+        #expect(await change(1) == "handover_working")
+        #expect(await change(2) == "handover_working")
+        opener.finish()
+        try await eventually { await change(2) == "done" }
+    }
+
     @Test func `the number of threads is limited`() async throws {
         let count = type(of: requests).maxRunning
         for request in 0..<count { #expect(await send(request, hang) == "archive_working") }

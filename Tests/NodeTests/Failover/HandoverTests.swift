@@ -53,21 +53,28 @@ import Testing
     }
 
     private func handback(_ name: String, _ survey: ServerSurvey, _ settings: ClusterSettings, keeps: Bool = false) -> Handback {
-        Handback(of: settings.failover[name]!, survey, in: settings, keepsReplication: keeps)
+        Handback(of: settings.failover[name]!, survey, in: settings, keepsReplication: keeps, clusterUUID: "c")
     }
 
     @Test func `a server is checked as it will be, and only what is missing is changed`() {
-        let new = Takeover(of: plain("db2"), role: .replica, isCandidate: true, clusterUUID: "c")
+        let new = Takeover(of: plain("db2"), role: .replica, isCandidate: true, clone: .wanted, clusterUUID: "c")
         #expect(new.plugins == [.semiSync, .clone] && new.movesReplication)
         #expect(new.expected.channel?.sourceUUID == "" && new.expected.findings(for: .primary, .obstacle).isEmpty)
         var attached = taken("db2", isPrimary: false)
         attached.replica.facts.channels[0].sourceUUID = "c"
-        #expect(Takeover(of: attached, role: .replica, isCandidate: true, clusterUUID: "c").changes(isNew: false) == [])
-        #expect(Takeover(of: plain("db2"), role: .returning, isCandidate: true, clusterUUID: "c").changes(isNew: false) == [])
+        #expect(Takeover(of: attached, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: "c").changes(isNew: false) == [])
         #expect(
-            Takeover(of: plain("db1"), role: .primary, isCandidate: true, clusterUUID: "c").changes(isNew: true).contains {
+            Takeover(of: plain("db2"), role: .untouched, isCandidate: true, clone: .wanted, clusterUUID: "c").changes(isNew: false) == [])
+        #expect(
+            Takeover(of: plain("db1"), role: .primary, isCandidate: true, clone: .wanted, clusterUUID: "c").changes(isNew: true).contains {
                 $0.contains("commits wait")
             })
+    }
+
+    @Test func `a copy starts read-only after leave, although its my.cnf lacks the line of the others`() throws {
+        let model = try #require(plain("db2") { $0.options = ["read_only"] }.formerSettings(asPrimary: false))
+        #expect(plain("db3").formerSettings(like: model).variables["read_only"]?.persisted == "ON")
+        #expect(plain("db3") { $0.options = ["read_only"] }.formerSettings(like: model).variables == model.variables)
     }
 
     @Test func `a missing plugin needs no restart`() {
@@ -114,7 +121,7 @@ import Testing
     func `semi-synchronous replication stays on only if other replicas acknowledge`(replicas: Int, isSwitchedOff: Bool) {
         let before = plain("db1") { ($0.replica.facts.variables[Self.semiSync], $0.plugins) = ("ON", ["rpl_semi_sync_source"]) }
         var now = taken("db1", isPrimary: true)
-        now.replica.facts.semiSyncReplicas = replicas
+        now.acknowledgers = Set(["c", "replica"].prefix(replicas))
         let plan = handback("db1", now, settings([before]))
         #expect(plan.script.contains("SET GLOBAL \(Self.semiSync) = OFF") == isSwitchedOff && plan.warnings.isEmpty != isSwitchedOff)
         #expect(plan.plugins == ["clone"])
