@@ -51,7 +51,8 @@ make_network() {
 boot() {
     local name=$1 address=$2 root=$3 lower=$4 upper=$5 archive=$6 path
     shift 6
-    ip link add eth0 type veth peer name "$name" netns /proc/1/ns/net
+    # A successor has the same hardware address, so that the others reach it at once.
+    ip link add eth0 address "$(printf '02:00:00:00:00:%02x' "${address##*.}")" type veth peer name "$name" netns /proc/1/ns/net
     nsenter --net=/proc/1/ns/net ip link set "$name" master bridge0 up
     ip link set lo up
     # Without the whole 127.0.0.0/8, the other machines' addresses are not this machine's own.
@@ -116,6 +117,16 @@ start_machine() {
 
 has_booted() { on "$1" systemctl is-system-running | grep -qE 'running|degraded'; }
 
+# cut_power NAME: the machine goes silent without closing a connection, and its disk is gone.
+cut_power() {
+    local id
+    id=$(<"$folder/machines/$1/pid")
+    ip link delete "$1"
+    kill -KILL "$id"
+    wait_for 30 "$1 to end" remove_groups "$1"
+    rm -rf --one-file-system "$folder/machines/$1"
+}
+
 # end_machines: ends them all at once, and removes what they leave in the real machine's control groups.
 end_machines() {
     local file
@@ -126,7 +137,8 @@ end_machines() {
     umount "$folder/cgroup"
 }
 
-remove_groups() { find "$folder/cgroup/kingbus-day" -depth -type d -exec rmdir {} +; }
+# remove_groups [MACHINE]
+remove_groups() { find "$folder/cgroup/kingbus-day/${1:-}" -depth -type d -exec rmdir {} +; }
 
 # on MACHINE COMMAND…: runs a command on a machine as root.
 on() {

@@ -68,7 +68,7 @@ at_terminal() {
         [ "$size" -gt "$answered" ] || continue
         case $(head -c "$size" "$output" | tail -n 1 | tr -d '\0') in
             *'[y/N] ' | *'[Y/n] ') echo y >&"$typing" ;;
-            *[Pp]assword*': ' | 'The same again: ') cat "$folder/password" >&"$typing" ;;
+            *[Pp]assword*': ' | 'The same again: ') tee -a "$folder/typed.secrets" <"$folder/password" >&"$typing" ;;
             *) continue ;;
         esac
         answered=$size
@@ -91,6 +91,7 @@ run() {
 run_lines() {
     local status=0
     note "$1\$ ${2//$'\n'/$'\n'"  $1> "}"
+    echo "$2" >>"$folder/typed.commands"
     at_terminal "$1" terminal <<<"$2" || status=$?
     # Without colours, and without lines that the terminal has written over.
     output=$(sed -E 's/\x1b\[[0-9;?]*[A-Za-z]//g; s/\r+$//; s/.*\r//' "$folder/terminal.output")

@@ -2,18 +2,15 @@
 # shellcheck shell=bash
 
 failover_part() {
-    local server options
+    local server
     say "Register the servers for a failover"
-    options=$(taken docs/failover.md "Set up" 1)
-    for server in db1 db2 db3; do
-        on "$server" sh -c 'cat >>/usr/local/server.cnf; systemctl restart mysql' <<<"$options"
-        wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
-    done
-    leave_alone db2 db3
-    run_sql db1 docs/failover.md "Set up" 2
+    for server in db1 db2 db3; do sql "$server" 'SET PERSIST sync_binlog = 1, PERSIST innodb_flush_log_at_trx_commit = 1'; done
+    run_sql db1 docs/failover.md "Set up" 1
+    sql db1 'GRANT TRANSACTION_GTID_TAG ON *.* TO kingbus'
+    for server in db2 db3; do has_all "$server"; done
     echo up | write desk /home/admin/kingbus.password
-    run desk docs/failover.md "Set up" 3
-    run desk docs/failover.md "Set up" 4
+    run desk docs/failover.md "Set up" 2
+    run desk docs/install.md "The cluster's file" 1
     # Clients follow what the script for ProxySQL writes there.
     write desk /home/admin/bin/mysql <<'END'
 #!/bin/sh
@@ -56,12 +53,7 @@ END
     prints "is the primary instead of $server"
 
     say "Copy the data of another server"
-    # The part purged may have created the user.
-    with 's/CREATE USER/& IF NOT EXISTS/' run_sql "$(<"$folder/primary")" docs/backup.md "A replica needs purged events" 1
-    has_all db3
-    # The options of these servers load the plugin.
-    with 's/ INSTALL PLUGIN.*//; s/db4/db3/' run_sql "$server" docs/backup.md "A replica needs purged events" 3
-    wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
+    with "s/db3/$server/g; s/ --login root//" run desk docs/failover.md "Replace a server" 1
     with "s/db1/$server/" run desk docs/rejoin.md "A server is held" 1
     check_failover
 }

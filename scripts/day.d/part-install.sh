@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 
 install_part() {
-    local start
+    local start machine
+    for machine in db1 "${replicas[@]}"; do start_database "$machine"; done
     say "A first node beside a replica, as the README shows"
     run_sql db1 README.md "Use it with your MySQL" 1
     send_package db5

@@ -4,8 +4,11 @@
 # prepare_mysql: gives all machines MySQL's programs and a service for the server.
 prepare_mysql() {
     local program
-    [[ "$mysql_home" == *-sid ]] || fail "the machines cannot use the MySQL of this machine, only the one that scripts/mysql-server unpacks" 69
-    mysql_folders=("$mysql_home" "$cache/mysql-sid")
+    case $mysql_home in
+        *-sid) mysql_folders=("$mysql_home" "$cache/mysql-sid") ;;
+        *-conda) mysql_folders=("$mysql_home" "$cache/conda-mysql-$(<"$folder/release")") ;;
+        *) fail "the machines cannot use the MySQL of this machine, only the one that scripts/mysql-server unpacks" 69 ;;
+    esac
     mkdir -p "$shared/usr/local/bin" "$shared/etc/systemd/system"
     for program in mysqld mysql mysqlbinlog mysqladmin; do
         cp "$mysql_home/bin/$program" "$shared/usr/local/bin/"
@@ -51,7 +54,7 @@ start_traffic() {
 }
 
 # write_rows: writes rows at the primary, whose name is in the file "primary", until the file "writing" is removed. The file "told" gets the ids of
-# those that the primary has reported as committed.
+# those that the primary has reported as committed. The variable "answer_seconds" can say when the client gives a silent server up.
 write_rows() {
     local row=0 answer to from session
     trap '' PIPE
@@ -63,7 +66,7 @@ write_rows() {
         while [ -e "$folder/writing" ]; do
             row=$((row + 1))
             echo "INSERT INTO shop.orders VALUES ($row, REPEAT('$row ', 9000)); SELECT $row;" >&"$to" || break
-            read -r -t 60 answer <&"$from" || break
+            read -r -t "${answer_seconds:-60}" answer <&"$from" || break
             echo "$answer" >>"$folder/told"
             sleep 0.1
         done 2>/dev/null
