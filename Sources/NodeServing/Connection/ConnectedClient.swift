@@ -13,6 +13,8 @@ struct ConnectedClient: Sendable {
     var bounds: DumpBounds?
     /// The host name that a replica has reported; often empty.
     var host = ""
+    /// Whether it has sent COM_REGISTER_SLAVE.
+    var isRegistered: Bool = false
     /// The capability flags that both sides support; empty before the login.
     var capabilities: CapabilityFlags = []
 

@@ -9,6 +9,7 @@ import NodeConsensus
 extension ReplicaConnection {
     func register(_ command: RegisterReplicaCommand, _ context: ChannelHandlerContext) {
         client.host = String(decoding: command.host, as: UTF8.self)
+        client.isRegistered = true
         service.registry.update(client.id) {
             $0.serverID = command.serverID
             $0.reportedHost = client.host
@@ -44,7 +45,8 @@ extension ReplicaConnection {
             expandsPayloads: service.expandsPayloads(for: client.user), isSemiSync: session.isSemiSyncReplica,
             compressedSequenceAfterRequest: session.compressedSequenceAfterRequest,
             heartbeatNanoseconds: session.heartbeatPeriodNanoseconds.flatMap { $0 == 0 ? nil : $0 },
-            writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "", bounds: client.bounds)
+            writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "", bounds: client.bounds,
+            isRegistered: client.isRegistered)
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {

@@ -18,18 +18,20 @@ extension DumpWriter {
             replica.file = next.file
             replica.offset = request.place == nil ? BinlogDumpGTIDCommand.firstEventPosition : next.offset
             writeRotate(into: &output)
-            // mysqlbinlog --raw, which always asks for a place, begins its copy of the file again at each FORMAT_DESCRIPTION.
-            let hasFormat = isSameFile && request.place != nil
+            let hasFormat = isSameFile && !request.needsFormatAfterRotate
             if !nextIsFormat, !hasFormat, !cursor.format.isEmpty { try writeFormat(endingAt: formatEnd, into: &output) }
         } else if cursor.position.offset > replica.offset, !selection.hasSkipped || request.held == nil, let start = request.place {
             // The log has no events in between. If they are missing in a later epoch's first file, they were in older files already. If
-            // they are missing where the log begins, a reader that began earlier in the file would miss them.
+            // they are missing where the log begins, a reader that began earlier in the file would miss them. The file's
+            // first position means all that the log has of it: canal begins there.
             let isLogsFirstFile = cursor.segment.startState.isFirstContact && cursor.segment.startState.file == replica.file
-            if isLogsFirstFile, !selection.hasSkipped, start.file == replica.file, start.offset < replica.offset {
+            if isLogsFirstFile, !selection.hasSkipped, start.file == replica.file, start.offset < replica.offset,
+                start.offset > BinlogDumpGTIDCommand.firstEventPosition
+            {
                 throw DumpFailure.unknownFile
             }
             replica.offset = cursor.position.offset
-            writeRotate(into: &output)
+            try writeJump(into: &output)
         }
         if !nextIsFormat, case .gtids = request.start { try writeSkipped(into: &output) }
         selection.hasSkipped = false
@@ -44,15 +46,18 @@ extension DumpWriter {
         replica.excessBytes = 0
     }
 
+    /// Appends a ROTATE inside the reader's file.
+    private func writeJump(into output: inout ByteBuffer) throws {
+        writeRotate(into: &output)
+        // A replica does not count an event with the position 0.
+        if request.needsFormatAfterRotate, !cursor.format.isEmpty { try writeFormat(endingAt: 0, into: &output) }
+    }
+
     /// Appends a heartbeat, after a ROTATE if the reader has counted too far: it would stop for good at the heartbeat alone.
     ///
     /// The count is not corrected earlier, because a replica begins a new relay log at each ROTATE.
     func writePosition(into output: inout ByteBuffer) throws {
-        if replica.excessBytes > 0 {
-            writeRotate(into: &output)
-            // A replica of MySQL 5.7 forgets the format at a ROTATE. It does not count an event with the position 0.
-            if request.place == nil, !cursor.format.isEmpty { try writeFormat(endingAt: 0, into: &output) }
-        }
+        if replica.excessBytes > 0 { try writeJump(into: &output) }
         write(replica.heartbeat, into: &output)
         replica.excessBytes = 0
     }

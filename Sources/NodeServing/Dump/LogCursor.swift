@@ -16,7 +16,7 @@ final class LogCursor {
     private(set) var segment: Segment
     private(set) var supply: SegmentSupply
     var reader: SegmentReader
-    /// The last entry with events that was entered.
+    /// The entry to which ``position`` belongs. With a later one, the end of an earlier file would count as a reader's beginning.
     private(set) var entryIndex: UInt64 = 0
     /// Whether the current entry is a part of a transaction that has more parts.
     private(set) var isInRun = false
@@ -116,14 +116,13 @@ final class LogCursor {
     ///
     /// - Returns: where its first event stands.
     func enter(_ header: EntryHeader) -> UpstreamPosition {
-        entryIndex = header.index
         isInRun = header.chunk == .begin || header.chunk == .middle
         return UpstreamPosition(file: names.name(of: header.file), offset: header.position)
     }
 
     /// Moves to the first event of the current entry.
     func move(to start: UpstreamPosition, in header: EntryHeader) {
-        position = start
+        (entryIndex, position) = (header.index, start)
         if reader.entryOffset >= checkpointOffset, header.chunk == .whole || header.chunk == .begin { noteCheckpoint(header) }
     }
 

@@ -35,6 +35,14 @@ struct ReplicaRequest: Sendable {
     var replicaUUID: String
     /// Nil unless the login is bounded.
     var bounds: DumpBounds?
+    /// Whether the reader has sent COM_REGISTER_SLAVE.
+    var isRegistered: Bool = false
+
+    /// Whether a FORMAT_DESCRIPTION must follow a ROTATE inside a file, too.
+    ///
+    /// Replicas of MariaDB and MySQL 5.7 forget the format at a ROTATE. But `mysqlbinlog --raw`, which asks for a place and does not
+    /// register, begins its copy of the file again at each FORMAT_DESCRIPTION.
+    var needsFormatAfterRotate: Bool { place == nil || isRegistered }
 
     /// The place that the reader asked for, in either way; nil if it asked only by GTID.
     var place: UpstreamPosition? {

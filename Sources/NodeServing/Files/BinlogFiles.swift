@@ -205,7 +205,7 @@ final class BinlogFiles: Sendable {
         }
         // The reader has the part of the file that is in earlier segments.
         let start = segment.startState
-        guard target == segment.start, !start.isFirstContact, !start.isAfterFormat else { return nil }
+        guard target == segment.start, !start.isFirstContact || start.beginsFirstFile, !start.isAfterFormat else { return nil }
         return Place(segment: segment, firstIndex: segment.firstIndex, position: target, isNextEvent: true)
     }
 
@@ -283,6 +283,7 @@ final class BinlogFiles: Sendable {
         var list = BinlogFileList()
         for (index, segment) in segments.enumerated() {
             let known = indexes.knownParts(of: segment, through: visible)
+            if segment.startState.beginsFirstFile { list.append(segment.start) }
             for part in known.parts { list.append(part) }
             guard known.unreadBytes > 0 else { continue }
             if known.parts.isEmpty { list.append(segment.start) }
@@ -349,6 +350,9 @@ extension LogState {
     var binlogEnd: UpstreamPosition {
         UpstreamPosition(file: servedFile, offset: isAfterFormat ? position + previousGTIDsBytes : position)
     }
+
+    /// Whether the next event is the FORMAT_DESCRIPTION of the log's first file, whose first transactions the log may lack.
+    fileprivate var beginsFirstFile: Bool { isFirstContact && position == BinlogDumpGTIDCommand.firstEventPosition }
 
     /// Whether only the FORMAT_DESCRIPTION of the last file is stored, and `offset` is in the PREVIOUS_GTIDS after it, or at its end.
     fileprivate func isInPreviousGTIDs(_ offset: UInt64) -> Bool {

@@ -242,4 +242,30 @@ import Testing
         expectEnd(file.position)
         for stream in [waiting, inside] { #expect(try events(stream).suffix(run.count) == run.map(\.bytes)[...]) }
     }
+
+    @Test func `a dump begins at its position after a file without a transaction and a ROTATE`() throws {
+        _ = try fill()
+        var file = SourceFile("b.000003")
+        let format = file.format()
+        try fixture.append(Batch(chunk: .whole, file: format.file, position: 4, payload: .bytes(format.bytes)))
+        _ = file.previousGTIDs(SourceFile.set("20"))
+        try fixture.append(file.transaction(21))
+        let wanted = file.transaction(22)
+        try fixture.append(wanted)
+        #expect(try Array(events(stream(wanted[0].position, file: "b.000003")).dropFirst(2)) == wanted.map(\.bytes))
+    }
+
+    @Test(arguments: [false, true]) func `a replica gets the format again after a jump, and mysqlbinlog does not`(isReplica: Bool) throws {
+        var file = SourceFile("b.000001")
+        try fixture.append([file.format()])
+        file.position = 5000
+        try fixture.append(file.transaction(1))
+        let client = try PortClient(PortClient.service(fixture))
+        defer { client.close() }
+        try #require(client.logIn())
+        _ = client.ask(RecordedSessions.announcement)
+        if isReplica { _ = client.ask(RecordedSessions.register) }
+        let types = try ReceivedDump(client.ask(RecordedSessions.dump(file: "b.000001", position: 4))).types
+        #expect(Array(types.prefix(4)) == [.rotate, .formatDescription, .rotate, isReplica ? .formatDescription : .gtid])
+    }
 }

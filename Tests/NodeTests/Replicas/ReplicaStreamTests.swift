@@ -252,7 +252,7 @@ import Testing
         #expect(files.last?.byteCount == file.position)
     }
 
-    @Test func `a log that begins inside a file does not serve that file from its beginning`() throws {
+    @Test func `a log that begins inside a file serves what it has from that file's beginning`() throws {
         var file = SourceFile("b.000001")
         let format = file.format()
         _ = file.previousGTIDs(GTIDSet())
@@ -260,7 +260,9 @@ import Testing
         try fixture.append([format], startSet: SourceFile.set("1"))
         let second = file.transaction(2)
         try fixture.append(second)
-        #expect(throws: DumpFailure.self) { try self.stream(file: "b.000001", 4) }
+        #expect(try Array(events(stream(file: "b.000001", 4)).dropFirst(3)) == second.map(\.bytes))
+        // canal needs a row of SHOW BINLOG EVENTS, which names the first file with this beginning.
+        #expect(BinlogFiles(fixture.log).files(in: fixture.log.catalog.segments(), fixture.committed.snapshot).map(\.start) == [4])
         #expect(try events(try stream(file: "b.000001", second[0].position)).count == 6)
         #expect(try events(try stream(file: "", 4)).count { $0[4] == EventType.gtid.rawValue } == 1)
     }
@@ -272,7 +274,7 @@ import Testing
         for number: UInt64 in 1...5 { before += file.transaction(number) }
         try fixture.append([format], startSet: SourceFile.set("1-5"))
         // Nothing shows yet that the log lacks the beginning of this file, so the node accepts the reader.
-        let early = try stream(file: "b.000001", 4)
+        let early = try stream(file: "b.000001", before[1].position)
         #expect(try types(events(early)) == [.rotate, .formatDescription, .previousGTIDs])
         let waiting = try stream(file: "b.000001", before[6].position)
         #expect(try types(events(waiting)) == [.rotate, .formatDescription])
@@ -284,7 +286,7 @@ import Testing
         for stream in [early, waiting] { #expect(throws: DumpFailure.self) { try self.events(stream) } }
         let all = try events(end)
         #expect(try types(all) == [.rotate, .gtid, .query, .writeRows, .xid] && target(all[0]).offset == first[0].position)
-        for event in before {
+        for event in before.dropFirst() {
             let failure = #expect(throws: DumpFailure.self) { try self.stream(file: "b.000001", event.position) }
             #expect(failure?.packet.message.hasPrefix("Could not find first log file name") == true)
         }
