@@ -97,7 +97,10 @@ package final class MySQLService: Sendable {
     /// Whether there has been no leader for a long time.
     package var isCutOff: Bool { isolation.withLock { $0.isCutOff } }
 
-    package func setCutOff(_ isCutOff: Bool) { isolation.withLock { $0.isCutOff = isCutOff } }
+    package func setCutOff(_ isCutOff: Bool) {
+        // Tools make a new UUID for each connection, so their counts would stay forever.
+        isolation.withLock { $0 = Isolation(isCutOff: isCutOff, counts: isCutOff ? $0.counts : [:]) }
+    }
 
     /// Whether a replica should ask another node: this one is cut off, and has nothing that the replica lacks.
     ///

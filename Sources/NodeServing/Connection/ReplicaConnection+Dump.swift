@@ -7,6 +7,9 @@ import NodeConsensus
 
 /// The commands that begin a dump, and what a client sends during one.
 extension ReplicaConnection {
+    /// The time before a dump is refused by closing its connection. Some tools connect again without a pause.
+    static let closeDelay: TimeAmount = .milliseconds(200)
+
     func register(_ command: RegisterReplicaCommand, _ context: ChannelHandlerContext) {
         client.host = String(decoding: command.host, as: UTF8.self)
         client.isRegistered = true
@@ -60,7 +63,9 @@ extension ReplicaConnection {
         if !failure.missing.isEmpty { metadata["missing"] = "\(failure.missing.text(upTo: GTIDSet.maxLoggedBytes))" }
         let isNew = service.noteRefusal(of: request, from: client, because: failure)
         if isNew { service.logger.notice("a dump was refused", metadata: metadata) }
-        sendError(failure.packet, context)
+        if request.gets(failure) { return sendError(failure.packet, context) }
+        let resume = suspend(context) { self.close(context) }
+        context.eventLoop.scheduleTask(in: Self.closeDelay) { resume() }
     }
 
     func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {

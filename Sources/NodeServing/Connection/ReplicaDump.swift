@@ -413,7 +413,7 @@ final class ReplicaDump {
         if isIdle { closeOnceSent() } else { pump() }
     }
 
-    /// Sends an error in place of the next event, and closes the connection.
+    /// Sends an error in place of the next event if the reader gets it, and closes the connection.
     private func sendLast(_ failure: DumpFailure) {
         var metadata = client.metadata
         metadata["error"] = "\(failure)"
@@ -421,7 +421,7 @@ final class ReplicaDump {
         service.noteRefusal(of: request, from: client, because: failure)
         var buffer = context.channel.allocator.buffer(capacity: 1 << 10)
         var last = remainder ?? stream.map(StreamRemainder.init)
-        last?.write(payload: failure.packet.encoded(for: client.capabilities), into: &buffer)
+        if request.gets(failure) { last?.write(payload: failure.packet.encoded(for: client.capabilities), into: &buffer) }
         (stream, remainder) = (nil, nil)
         context.write(NIOAny(buffer), promise: nil)
         closeOnceSent()

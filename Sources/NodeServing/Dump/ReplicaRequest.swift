@@ -59,4 +59,12 @@ struct ReplicaRequest: Sendable {
     /// This is of no use if it only reads up to the end of the log. If compressed transactions are expanded, its ACKs would name positions
     /// that no event has.
     var asksForACKs: Bool { isSemiSync && !isNonBlocking && !expandsPayloads }
+
+    /// Whether the reader is sent the error. If not, only its connection is closed.
+    ///
+    /// All readers connect again after a lost connection, but go-mysql and others end at any error. So a temporary one is only sent to
+    /// readers that ask as MySQL's replica does, and to those that end with the log: they must not take the close for that end.
+    func gets(_ failure: DumpFailure) -> Bool {
+        !failure.isTemporary || isNonBlocking || (wantsHeartbeatV2 && announcedChecksum == .crc32)
+    }
 }

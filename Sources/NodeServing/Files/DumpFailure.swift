@@ -14,6 +14,9 @@ struct DumpFailure: Error, CustomStringConvertible {
 
     var isUnknownFile: Bool { packet == Self.unknownFile.packet }
 
+    /// Whether the same request may succeed later, or at another node.
+    var isTemporary: Bool { packet.code == .serverShutdown }
+
     /// The reason in the list of refused readers. It names only as many missing transactions as a person reads.
     var summary: String {
         guard !missing.isEmpty else { return packet.message }
@@ -92,6 +95,7 @@ struct DumpFailure: Error, CustomStringConvertible {
     static func archiveDamaged(_ reason: String) -> DumpFailure { fatal("The archive cannot give the next events: \(reason)") }
 
     /// Error 1053. A replica treats it like a lost connection: it connects to the next of its sources, or tries again if there is only one.
-    /// At error 1236 it would stop for good, and at most others it would continue to try here.
+    /// At error 1236 it would stop for good, and at most others it would continue to try here. For other readers, see
+    /// ``ReplicaRequest/gets(_:)``.
     private static func elsewhere(_ message: String) -> DumpFailure { DumpFailure(packet: ErrorPacket(.serverShutdown, message)) }
 }

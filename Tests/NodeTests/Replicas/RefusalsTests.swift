@@ -132,7 +132,9 @@ import Testing
         service.setCutOff(true)
         let url = try MySQLURL(parsing: "mysql://\(PortClient.user)@127.0.0.1:\(try #require(port.number))")
         let dump = ClientCommand.binlogDumpGTID(
-            BinlogDumpGTIDCommand(serverID: 2, file: Array("b.000001".utf8), encodedGTIDSet: fixture.state.executed.encoded()))
+            BinlogDumpGTIDCommand(
+                flags: [.throughGTID, .heartbeatV2], serverID: 2, file: Array("b.000001".utf8),
+                encodedGTIDSet: fixture.state.executed.encoded()))
         let answers = try await NIOThreadPool.singleton.runIfActive {
             let client = try MySQLConnection(to: url, password: PortClient.password)
             try client.query("SET @source_binlog_checksum = 'CRC32', @replica_uuid = '\(Self.uuid)'")

@@ -172,6 +172,19 @@ import Testing
         other.close()
     }
 
+    @Test func `a tool that is to try again loses its connection, and gets no error`() throws {
+        let command = RecordedSessions.dump(fixture.state.executed, flags: .throughGTID)
+        let (running, refused) = (try PortClient(service), try PortClient(service))
+        _ = try running.dump(command)
+        service.setCutOff(true)
+        let answer = try refused.dump(command, after: ["SET @slave_uuid = '3e11fa47-71ca-11e1-9e33-c80aa9429562'"])
+        #expect(answer.error == nil && refused.isOpen)
+        refused.channel.embeddedEventLoop.advanceTime(by: ReplicaConnection.closeDelay)
+        running.connection?.dump?.end(with: .gap)
+        for client in [running, refused] { #expect(client.output().isEmpty && !client.isOpen) }
+        #expect(service.refusals.all().map(\.code) == [1053, 1053])
+    }
+
     @Test func `every command's answer is numbered from one`() throws {
         let client = try PortClient(service)
         #expect(client.logIn())
