@@ -75,6 +75,9 @@ package final class MySQLService: Sendable {
 
     package func setHandshake(_ handshake: ServerHandshake.Configuration) { self.handshake.withLock { $0 = handshake } }
 
+    /// The number for a new connection.
+    func makeConnectionID() -> UInt32 { registry.makeID(at: hostname, of: committed.snapshot.state.membership) }
+
     /// Whether a user is a named consumer that cannot read compressed transactions.
     func expandsPayloads(for user: String) -> Bool {
         committed.snapshot.state.settings.consumers.contains { $0.name == user && $0.expandCompressed }

@@ -66,7 +66,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
 
     init(service: MySQLService) throws {
         self.service = service
-        client = ConnectedClient(id: service.registry.makeID())
+        client = ConnectedClient(id: service.makeConnectionID())
         handshake = try Self.makeHandshake(for: client, service)
     }
 

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import NIOCore
 import NodeBase
 import Synchronization
@@ -123,7 +124,8 @@ package final class ReplicaRegistry: Sendable {
 
     private struct Shared {
         var entries: [UInt32: Entry] = [:]
-        var nextID: UInt32 = 1
+        /// The last connection's number, without the node's digit.
+        var lastNumber: UInt32 = 0
         /// What readers were sent in dumps that have ended.
         var ended: [Reader: Sent] = [:]
 
@@ -148,11 +150,15 @@ package final class ReplicaRegistry: Sendable {
 
     private let shared = Mutex(Shared())
 
-    /// A number that no open connection has.
-    func makeID() -> UInt32 {
-        shared.withLock { shared in
-            repeat { shared.nextID = shared.nextID &+ 1 } while shared.nextID < 2 || shared.entries[shared.nextID] != nil
-            return shared.nextID
+    /// A number that no open connection has. Its last digit is the node's place among the members: after a lost connection, tools send
+    /// KILL with their old number to any node. It stays below 2^31, because some read it with a sign.
+    func makeID(at node: String, of membership: Membership) -> UInt32 {
+        let digit = UInt32(membership.members.firstIndex { $0.name == node } ?? Membership.maxMembers)
+        let step = UInt32(Membership.maxMembers + 1)
+        let highest = UInt32(Int32.max) / step - 1
+        return shared.withLock { shared in
+            repeat { shared.lastNumber = shared.lastNumber % highest + 1 } while shared.entries[shared.lastNumber * step + digit] != nil
+            return shared.lastNumber * step + digit
         }
     }
 

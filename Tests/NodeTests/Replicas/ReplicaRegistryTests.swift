@@ -1,4 +1,5 @@
 import ClusterAPI
+import LogFormat
 import NIOCore
 import Testing
 
@@ -54,5 +55,17 @@ import Testing
     @Test func `not more than a thousand readers are remembered`() {
         for id in 1...1005 { dump(UInt32(id), as: "u\(id)", bytes: 1); registry.remove(UInt32(id)) }
         #expect(registry.readers.count == 1000 && registry.readers[ReplicaRegistry.Reader(user: "u1005", serverUUID: "u1")] != nil)
+    }
+
+    @Test func `no two nodes give a connection the same number`() {
+        let members = (1...Membership.maxMembers).map {
+            Member(name: "n\($0)", incarnation: 1, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")
+        }
+        var ids: [UInt32] = []
+        for node in members.map(\.name) + ["removed"] {
+            let registry = ReplicaRegistry()
+            for _ in 0..<30 { ids.append(registry.makeID(at: node, of: Membership(members: members))) }
+        }
+        #expect(Set(ids).count == ids.count)
     }
 }
