@@ -191,7 +191,7 @@ extension Consensus {
             next.lost.formUnion(contact.start)
             next.executed.formUnion(contact.start)
         }
-        if contact.epoch > next.epoch { next.beginEpoch(contact.epoch) }
+        if contact.epoch > next.epoch { next.beginEpoch(contact.epoch, with: batch.file) }
         next.file = batch.file
         next.position = batch.position
         try appendSegment(next)

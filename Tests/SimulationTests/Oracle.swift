@@ -38,6 +38,8 @@ struct Oracle {
     private var ballots: [Ballot: MemberID] = [:]
     private var rejected: Set<Place> = []
     private var executed: [UInt64: GTIDSet] = [:]
+    /// The name that readers see of the file of the last entry that a node has applied.
+    private var served: (index: UInt64, file: [UInt8]) = (0, [])
     var totals = Totals()
 
     /// The highest term that had a leader.
@@ -255,6 +257,13 @@ struct Oracle {
             throw Violation("\(name) has executed \(snapshot.state.executed): a transaction is missing")
         }
         applied = max(applied, last)
+        guard index > served.index else { return }
+        let file = snapshot.state.servedFile
+        if snapshot.state.fileNumbering != nil, let before = BinlogName(served.file), let now = BinlogName(file), now.number < before.number
+        {
+            throw Violation("\(name) serves the file number \(now.number) after \(before.number)")
+        }
+        served = (index, file)
     }
 
     // MARK: - Messages

@@ -126,6 +126,11 @@ extension Simulation {
         // The newer of the source's two versions counts as another server.
         if let format = batch.newFormat, (try? FormatDescriptionEvent(decoding: format.span.bytes))?.serverVersion == "9.7.4" {
             upstream.dump?.contact.epoch = life.consensus.factory.state.nextEpoch
+            if sabotage == .reusesFileNumbers {
+                var state = life.consensus.factory.state
+                (state.file, state.fileNumbering) = (Array("binlog.000001".utf8), nil)
+                life.consensus.factory = EntryFactory(state: state)
+            }
         }
         guard let contact = upstream.dump?.contact else { return }
         let (connection, count, end) = (upstream.connection, batch.byteCount, batch.end)

@@ -27,6 +27,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// failover, maintenance, scheduled events, the history and the archive (fields 20 to 24). ``RegisteredServer``: its zone (field 9).
     /// ``PrimaryStep``: the causes 4 and 5.
     case five = 5
+    /// ``LogState``: the numbering of the epoch's files (field 22).
     /// ``FailoverPolicy``: whether an automatic failover may cross a zone (field 5). All leaders hold the lock of tasks at servers.
     /// ``ArchiveSettings``: the fields from 17 on. ``ClusterSettings``: the record of drills, the name, whether the cluster only
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).

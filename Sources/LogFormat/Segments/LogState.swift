@@ -26,6 +26,8 @@ public struct LogState: Hashable, Sendable {
     /// Whether the MySQL port adds the epoch to the names of the upstream's files, as in `e2-binlog.000002`. It stays the same for the
     /// whole epoch: consumers save these names.
     public var hasFilePrefix = false
+    /// Takes the place of the prefix in epochs that began at feature level 6 or higher. It also stays the same for the whole epoch.
+    package var fileNumbering: FileNumbering?
     /// The next event's file and position on the upstream.
     public var file: [UInt8] = []
     public var position: UInt64 = 0

@@ -111,7 +111,9 @@ extension LogState {
         if state.abortedRunIndex != abortedRunIndex { return "the aborted run" }
         if state.segment != segment { return "the segment before it" }
         if state.epoch < epoch { return "the epoch" }
-        if state.epoch == epoch, state.hasFilePrefix != hasFilePrefix { return "the names of the upstream's files" }
+        if state.epoch == epoch, state.hasFilePrefix != hasFilePrefix || state.fileNumbering != fileNumbering {
+            return "the names of the upstream's files"
+        }
         if !lost.isSubset(of: state.lost) { return "the lost GTIDs" }
         if state.executed != executed.union(state.lost) { return "the executed GTIDs" }
         return nil

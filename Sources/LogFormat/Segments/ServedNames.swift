@@ -1,21 +1,32 @@
 /// The names that consumers see of the binlog files of one epoch.
 ///
 ///     var names = ServedNames(state)
-///     names.name(of: Array("binlog.000002".utf8))  // "e2-binlog.000002" in epoch 2
+///     names.name(of: Array("binlog.000002".utf8))  // "binlog_kb.000006" after another server's "binlog.000005"
 ///
-/// After a change of the upstream its files often have names that were there before. With the epoch in front of the names, a position that
-/// a consumer has saved cannot lead into another server's file. The log itself holds the upstream's own names.
+/// After a change of the upstream its files often have names that were there before. They get new names, so that a position that
+/// a consumer has saved cannot lead into another server's file. An epoch that began at the feature levels 2 to 5 has its number in front
+/// of the names instead, as in `e2-binlog.000002`. The log itself holds the upstream's own names.
 public struct ServedNames: Hashable, Sendable {
     /// The most decimal digits of an epoch in a name. If a name begins with a longer number, that number is not an epoch.
     private static let maxEpochDigits = 9
 
     /// Empty if consumers see the upstream's own names.
     private let prefix: [UInt8]
+    /// If it has a name for a file, the prefix is not used.
+    private let numbering: FileNumbering?
     /// The last file, and the name that consumers see of it. They are kept because consecutive entries are mostly of the same file.
     private var file: [UInt8] = []
     private var servedFile: [UInt8] = []
 
-    public init(_ state: LogState) { prefix = state.hasFilePrefix ? Array("e\(state.epoch)-".utf8) : [] }
+    public init(_ state: LogState) {
+        numbering = state.fileNumbering
+        if let numbering {
+            // For files after a restart with another log_bin. Their numbers begin again.
+            prefix = numbering.base + Array("_e\(state.epoch)-".utf8)
+        } else {
+            prefix = state.hasFilePrefix ? Array("e\(state.epoch)-".utf8) : []
+        }
+    }
 
     /// Whether consumers see the upstream's own names.
     public var areUpstreams: Bool { prefix.isEmpty }
@@ -25,7 +36,7 @@ public struct ServedNames: Hashable, Sendable {
         guard !prefix.isEmpty else { return file }
         if file != self.file {
             self.file = file
-            servedFile = prefix + file
+            servedFile = numbering?.name(of: file) ?? prefix + file
         }
         return servedFile
     }
@@ -62,6 +73,25 @@ extension LogState {
     /// by these names.
     public mutating func beginEpoch(_ number: UInt64) {
         hasFilePrefix = epoch > 0 && settings.featureLevel >= .two
+        fileNumbering = nil
         epoch = number
+    }
+
+    /// Begins an epoch with one of the upstream's files. From feature level 6 on, it continues the numbers of the earlier files.
+    package mutating func beginEpoch(_ number: UInt64, with file: [UInt8]) {
+        let numbering = epoch > 0 && settings.featureLevel >= .six ? FileNumbering(beginningWith: file, after: self) : nil
+        beginEpoch(number)
+        if numbering != nil { (hasFilePrefix, fileNumbering) = (false, numbering) }
+        self.file = file
+    }
+
+    /// The name that consumers see of a file, if the present upstream can have such a file, and they do not see it by that name.
+    package func otherName(ofUpstreamFile name: [UInt8]) -> [UInt8]? {
+        var names = ServedNames(self)
+        guard !names.areUpstreams, let base = BinlogName(name)?.base, base == BinlogName(file)?.base, base != fileNumbering?.base else {
+            return nil
+        }
+        let other = names.name(of: name)
+        return BinlogName(other)?.base == BinlogName(servedFile)?.base ? other : nil
     }
 }

@@ -267,7 +267,7 @@ extension LogState {
         static let serverUUID: UInt16 = 6, membership: UInt16 = 7, settings: UInt16 = 8, epoch: UInt16 = 9, file: UInt16 = 10
         static let position: UInt16 = 11, formatDescription: UInt16 = 12, executed: UInt16 = 13, lost: UInt16 = 14
         static let purgeFloor: UInt16 = 15, abortedRunIndex: UInt16 = 16, segmentFirstIndex: UInt16 = 17, segmentByteCount: UInt16 = 18
-        static let termRun: UInt16 = 19, filePrefix: UInt16 = 20, segmentBeganAt: UInt16 = 21
+        static let termRun: UInt16 = 19, filePrefix: UInt16 = 20, segmentBeganAt: UInt16 = 21, fileNumbering: UInt16 = 22
     }
 
     /// The payload of a segment entry. No run may be open: segments do not begin inside one.
@@ -304,6 +304,8 @@ extension LogState {
         // Builds of level 1 refuse these fields.
         if hasFilePrefix { writer.field(Tag.filePrefix, true) }
         if segmentBeganAt > 0 { writer.field(Tag.segmentBeganAt, segmentBeganAt) }
+        // Builds of levels 1 to 5 refuse this field.
+        if let fileNumbering { writer.field(Tag.fileNumbering, fileNumbering.encoded()) }
         return writer.bytes
     }
 
@@ -340,6 +342,7 @@ extension LogState {
                 var reader = ByteReader(value)
                 segment.termRuns.append(TermRun(firstIndex: try reader.uint64(), term: try reader.uint64()))
             case Tag.filePrefix: hasFilePrefix = try fields.integer(value) != 0
+            case Tag.fileNumbering: fileNumbering = try FileNumbering(decoding: value)
             case Tag.segmentBeganAt: segmentBeganAt = try fields.integer(value)
             default: throw fields.unknownField()
             }

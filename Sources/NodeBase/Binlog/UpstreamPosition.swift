@@ -18,7 +18,8 @@ package struct UpstreamPosition: Hashable, Sendable {
     /// Whether this place is at or after `other` in the order in which a server writes its files.
     ///
     /// The file names of one server differ in the number after the last dot. If the base names differ, an administrator has renamed the files, and
-    /// this place counts as the later one. Names that begin with an epoch (``ServedNames``) are ordered by the epoch first.
+    /// this place counts as the later one. Names that begin with an epoch (``ServedNames``) are ordered by the epoch first. The suffix
+    /// of a ``FileNumbering`` does not make another base name.
     @inlinable
     package func isAtOrAfter(_ other: UpstreamPosition) -> Bool {
         file == other.file ? offset >= other.offset : isInLaterFile(than: other)
@@ -29,22 +30,22 @@ package struct UpstreamPosition: Hashable, Sendable {
     func isInLaterFile(than other: UpstreamPosition) -> Bool {
         let (epoch, otherEpoch) = (ServedNames.epoch(of: file), ServedNames.epoch(of: other.file))
         guard epoch == otherEpoch else { return epoch > otherEpoch }
-        guard let mine = Self.split(file), let theirs = Self.split(other.file), mine.base.elementsEqual(theirs.base) else { return true }
-        return mine.number > theirs.number
+        guard let mine = BinlogName(file), let theirs = BinlogName(other.file), mine.stem == theirs.stem else { return true }
+        return (mine.number, mine.base.count) > (theirs.number, theirs.base.count)
     }
 
     /// Whether the file names show which of the two places comes first.
     package func isComparable(to other: UpstreamPosition) -> Bool {
         if file == other.file || ServedNames.epoch(of: file) != ServedNames.epoch(of: other.file) { return true }
-        guard let mine = Self.split(file), let theirs = Self.split(other.file) else { return false }
-        return mine.base.elementsEqual(theirs.base)
+        guard let mine = BinlogName(file), let theirs = BinlogName(other.file) else { return false }
+        return mine.stem == theirs.stem
     }
 
     /// The names of the files that a server writes after one of its files, up to another one.
     ///
     /// - Parameter limit: if there are more files, or the names do not show their order, only the last name is returned.
     package static func files(after first: [UInt8], through last: [UInt8], atMost limit: UInt64) -> [[UInt8]] {
-        guard let from = split(first), let to = split(last), from.base.elementsEqual(to.base), from.number < to.number,
+        guard let from = BinlogName(first), let to = BinlogName(last), from.base.elementsEqual(to.base), from.number < to.number,
             to.number - from.number <= limit
         else { return [last] }
         let digits = first.count - from.base.count - 1
@@ -57,16 +58,8 @@ package struct UpstreamPosition: Hashable, Sendable {
 
     /// Whether this place is in the file that a server writes after one of its files.
     package func isInNextFile(after file: [UInt8]) -> Bool {
-        guard let mine = Self.split(self.file), let theirs = Self.split(file), mine.base.elementsEqual(theirs.base) else { return false }
+        guard let mine = BinlogName(self.file), let theirs = BinlogName(file), mine.base.elementsEqual(theirs.base) else { return false }
         return mine.number > 0 && mine.number - 1 == theirs.number
-    }
-
-    private static func split(_ name: [UInt8]) -> (base: ArraySlice<UInt8>, number: UInt64)? {
-        guard let dot = name.lastIndex(of: UInt8(ascii: ".")), let number = UInt64(String(decoding: name[(dot + 1)...], as: UTF8.self))
-        else {
-            return nil
-        }
-        return (name[..<dot], number)
     }
 
     /// Moves to the beginning of an event. Only the low 32 bits of the event's end are known, so this is the nearest place that fits them and is not

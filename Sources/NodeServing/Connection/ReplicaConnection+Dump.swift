@@ -54,7 +54,7 @@ extension ReplicaConnection {
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if service.sendsOn(request) { return refuse(request, .cutOff, context) }
-        findStart(of: request, context)
+        checkPlace(of: request, context)
     }
 
     func refuse(_ request: ReplicaRequest, _ failure: DumpFailure, _ context: ChannelHandlerContext) {

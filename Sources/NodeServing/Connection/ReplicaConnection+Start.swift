@@ -1,5 +1,6 @@
 import Archive
 import Common
+import LogFormat
 import LogStore
 import Logging
 import NIOCore
@@ -13,7 +14,28 @@ extension ReplicaConnection {
     private static let permitInterval = TimeAmount.milliseconds(100)
 
     /// Begins the dump, or refuses it.
-    func findStart(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
+    func checkPlace(of asked: ReplicaRequest, _ context: ChannelHandlerContext) {
+        let (service, state) = (service, service.committed.snapshot.state)
+        var request = asked
+        request.resolveFileName(in: state)
+        guard let position = AmbiguousPosition(request, in: state) else { return findStart(of: request, context) }
+        // The reader may have been at the upstream a moment ago.
+        wait(for: request, on: { job in service.whenCaughtUp { _ in service.workers.readLog(job) } }, context) {
+            let snapshot = service.committed.snapshot
+            guard snapshot.state.binlogEnd.isAtOrAfter(position.atUpstream) else { return }
+            let segments = service.segments.filter { $0.firstIndex <= snapshot.visibleIndex }
+            // If the archive has the position, it is checked there.
+            let isArchived = segments.first.map { !position.asked.isAtOrAfter($0.start) } ?? false
+            if isArchived, service.catalog.earlierArchive(snapshot.state) != nil { return }
+            try position.check(through: snapshot.visibleIndex) { place in
+                segments.filter { ($0.startState.epoch == state.epoch) == (place == position.atUpstream) }
+            }
+        } then: { [self, request] (_: Void) in
+            findStart(of: request, context)
+        }
+    }
+
+    private func findStart(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
         guard request.bounds?.hasTimes == true else { return findStart(of: request, in: nil, context) }
         let (service, channel) = (service, context.channel)
         wait(for: request, on: service.workers.search, context) {
@@ -51,7 +73,10 @@ extension ReplicaConnection {
         let (service, archive) = (service, ArchiveReader(opener, before: service.catalog, service.committed, holding: permit))
         cancelSearch = { [weak archive] in archive?.cancel() }
         wait(for: request, on: service.workers.readArchive, context) {
-            do { return try ReplicaStart(request, in: archive, before: service.catalog) } catch { throw archive.failure(error) }
+            do {
+                try ReplicaStart.checkPlace(of: request, in: archive, before: service.segments, service.committed.snapshot)
+                return try ReplicaStart(request, in: archive, before: service.catalog)
+            } catch { throw archive.failure(error) }
         } then: { [self] found in
             start(ReplicaStream(request, at: found, committed: service.committed, checkpoints: service.files.checkpoints), request, context)
         }

@@ -37,6 +37,8 @@ struct ReplicaRequest: Sendable {
     var bounds: DumpBounds?
     /// Whether the reader has sent COM_REGISTER_SLAVE.
     var isRegistered: Bool = false
+    /// Whether the reader has named its first file in a way that only nodes know; see ``AmbiguousPosition``.
+    var hasNodesName: Bool = false
 
     /// Whether a FORMAT_DESCRIPTION must follow a ROTATE inside a file, too.
     ///

@@ -107,6 +107,27 @@ struct ReplicaStart {
         }
     }
 
+    /// Checks an ``AmbiguousPosition`` after ``Archived`` was thrown. Blocks.
+    ///
+    /// - Parameter segments: those of the node's log.
+    static func checkPlace(
+        of request: ReplicaRequest, in archive: ArchiveReader, before segments: [Segment], _ snapshot: CommittedLog.Snapshot
+    ) throws {
+        guard let position = AmbiguousPosition(request, in: snapshot.state), snapshot.state.binlogEnd.isAtOrAfter(position.atUpstream)
+        else { return }
+        let recorded = try archive.recorded()
+        try position.check(through: snapshot.visibleIndex) { place in
+            if let first = segments.first, !first.start.isAtOrAfter(place) { return segments }
+            guard let found = try recorded.lastSegment(whereStart: { $0.epoch == 0 || !$0.start.isAtOrAfter(place) }) else {
+                return try recorded.firstSegment().map { [$0.segment] } ?? []
+            }
+            // The place may be the beginning of the next segment.
+            if found.end.index == segments.first?.startState.index { return [found.segment] + segments }
+            let next = try recorded.lastSegment { $0.index <= found.end.index }
+            return [found.segment] + (next.map { [$0.segment] } ?? [])
+        }
+    }
+
     private static func find(
         _ target: UpstreamPosition, in recorded: ArchiveCatalog
     ) throws -> (ArchivedSegment, BinlogFiles.Place, DumpCheckpoint?) {

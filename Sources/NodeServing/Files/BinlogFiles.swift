@@ -144,6 +144,8 @@ final class BinlogFiles: Sendable {
             isFirst = false
             if let found = try find(target, in: segment, parts(segment), &next, snapshot) { return found }
         }
+        // No later file will have one of the upstream's own names.
+        guard state.otherName(ofUpstreamFile: target.file) == nil else { throw DumpFailure.unknownFile }
         guard canWait, next == nil, target.isComparable(to: end), target.isAtOrAfter(end) else { throw DumpFailure.unknownFile }
         return place
     }
@@ -254,7 +256,7 @@ final class BinlogFiles: Sendable {
     }
 
     /// The header of the next event in the current entry.
-    private static func nextEvent(_ reader: inout SegmentReader) throws -> EventHeader {
+    static func nextEvent(_ reader: inout SegmentReader) throws -> EventHeader {
         let count = try reader.fillPayload(atLeast: EventHeader.byteCount)
         let header = try EventHeader(decoding: reader.payload(count))
         guard UInt64(header.eventLength) <= reader.payloadRemaining else {
@@ -315,7 +317,7 @@ extension Segment {
     /// - Parameter next: the segment that follows.
     /// - Returns: nil if it is not known, because the names in `next` are those of another server.
     fileprivate func end(before next: Segment) -> UpstreamPosition? {
-        next.startState.epoch == startState.epoch || next.startState.hasFilePrefix ? next.startState.binlogEnd : nil
+        next.startState.epoch == startState.epoch || !ServedNames(next.startState).areUpstreams ? next.startState.binlogEnd : nil
     }
 
     /// Whether the segment may have the event at a position, judging by its beginning and end.

@@ -54,4 +54,19 @@ import Testing
     func `the epoch is read from a name`(name: String, epoch: UInt64) {
         #expect(ServedNames.epoch(of: Array(name.utf8)) == epoch)
     }
+
+    @Test func `later files have later names, whatever the servers call them`() throws {
+        var state = try state(.six, file: "mysql-bin.000005")
+        let steps: [(beginsEpoch: Bool, file: String, served: String)] = [
+            (true, "mysql-bin.000001", "mysql-bin_kb.000006"), (false, "mysql-bin.000003", "mysql-bin_kb.000008"),
+            (true, "db3.000700", "mysql-bin_kb.000009"), (false, "db3_kb.000701", "mysql-bin_kb.000010"),
+            (false, "a.000700", "mysql-bin_kb_e3-a.000700"), (true, "a.000001", "mysql-bin_kb_e3-a_kb.000701"),
+        ]
+        for step in steps {
+            let (before, file) = (served(state), Array(step.file.utf8))
+            if step.beginsEpoch { state.beginEpoch(state.nextEpoch, with: file) } else { state.file = file }
+            #expect(served(state) == step.served && before < step.served)
+            #expect(try LogState(decoding: state.encoded().span.bytes) == state)
+        }
+    }
 }

@@ -91,7 +91,7 @@ extension IntegrationTests {
             let copies = try TemporaryFolder("copies")
             try await Mysqlbinlog.copy(fromPort: node.mysqlPort, startingAt: "binlog.000001", to: copies.path)
             let names = try FileManager.default.contentsOfDirectory(atPath: copies.path).sorted()
-            for start in ["binlog.", "e2-binlog.", "e3-binlog."] { #expect(names.contains { $0.hasPrefix(start) }, "\(names)") }
+            for start in ["binlog.", "binlog_kb."] { #expect(names.contains { $0.hasPrefix(start) }, "\(names)") }
             let text = try await Mysqlbinlog.decode(names.map(copies.path), options: ["--verify-binlog-checksum"]).text
             #expect(text.split(separator: "\n").count { $0.contains("GTID_NEXT= '") && $0.contains(":") } == 5)
         }

@@ -205,7 +205,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(5))) func `files get a prefix from the first epoch on that begins after all members were upgraded`()
+    @Test(.timeLimit(.minutes(5))) func `files get new names from the first epoch on that begins after all members were upgraded`()
         async throws
     {
         defer { removeDirectory() }
@@ -224,7 +224,7 @@ import Testing
             }.get()
             // The next format of the same server begins a segment, but not an epoch.
             #expect(await served(epoch: 2) == "b.000001")
-            #expect(await served(epoch: 3) == "e3-b.000001")
+            #expect(await served(epoch: 3) == "b_kb.000002")
         }
     }
 

@@ -155,6 +155,25 @@ import Testing
         #expect(service.budget.archiveDumps.count == 0)
     }
 
+    @Test func `names from before and after an upgrade are found in the archive, and those of the present upstream are refused`() throws {
+        try fixture.change { $0.featureLevel = .six }
+        var file = SourceFile("b.000002")
+        try fixture.append([file.format()], beginsEpoch: true)
+        _ = file.previousGTIDs(SourceFile.set("1-14"))
+        try fixture.append(file.transaction(15))
+        try fixture.roll()
+        try archiveAndPurge()
+        let service = try service()
+        let firstNumbers: [(String, UInt64)] = [
+            ("b.000001", 1), ("node:b.000002", 8), ("e2-b.000001", 11), ("e2-b_kb.000001", 11), ("e2-b_kb.000002", 15),
+        ]
+        for (name, first) in firstNumbers {
+            #expect(try dump(RecordedSessions.dump(file: name, position: 4), from: service).numbers == Array(first...15), "\(name)")
+        }
+        let refused = try dump(RecordedSessions.dump(file: "b.000002", position: 4), from: service)
+        #expect(refused.error?.message.contains("ask for 'e2-b_kb.000002'") == true)
+    }
+
     @Test func `a dump goes on with new transactions, and gives its place back`() throws {
         try archiveAndPurge()
         let service = try service()
@@ -220,7 +239,7 @@ import Testing
             damaged[20] ^= 1
             try FileManager.default.removeItem(atPath: path)
             if !isMissing { try damaged.write(to: URL(filePath: path)) }
-            for command in [holding(""), RecordedSessions.dump(file: "b.000001", position: 4)] {
+            for command in [holding(""), RecordedSessions.dump(file: "node:b.000001", position: 4)] {
                 let found = try dump(command, from: service)
                 #expect(found.numbers == Array(Self.all.prefix(before)), "\(path)")
                 #expect(found.error?.code == .fatalErrorReadingBinlog && found.error?.message.contains("archive") == true, "\(path)")

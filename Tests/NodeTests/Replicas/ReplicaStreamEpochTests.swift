@@ -213,4 +213,62 @@ import Testing
         #expect(try fileNames() == names + ["e3-b.000002"])
         #expect(try numbers(events(try stream(file: "b.000002", 5000))) == [3, 4])
     }
+
+    // MARK: - Numbers that go on
+
+    private func dump(_ file: String, _ offset: UInt64) throws -> ReceivedDump {
+        let client = try PortClient(PortClient.service(fixture))
+        defer { client.close() }
+        return try client.dump(RecordedSessions.dump(file: file, position: UInt32(offset)))
+    }
+
+    @Test func `a tool that counts the numbers down finds the files of all servers`() throws {
+        _ = try fillOld(.six)
+        let waiting = try stream(file: "b_kb.000004", 4)
+        _ = try fillNew()
+        #expect(try numbers(events(waiting)) == [4])
+        var file = SourceFile("a.000001")
+        try fixture.append([file.format()], beginsEpoch: true)
+        file.position = 5000
+        try fixture.append(file.transaction(5))
+        #expect(try fileNames() == ["b.000001", "b.000002", "b_kb.000003", "b_kb.000004", "b_kb.000005"])
+        for number: UInt64 in 1...5 { #expect(try dump("b_kb.00000\(number)", 4).numbers == Array(number...5)) }
+    }
+
+    @Test(arguments: [FeatureLevel.five, .six])
+    func `a position of the present upstream never leads into another server's file`(level: FeatureLevel) throws {
+        let old = try fillOld(level)
+        var first = SourceFile("b.000001")
+        try fixture.append([first.format()], beginsEpoch: true)
+        #expect(try dump("b.000001", 4).numbers == [1, 2])
+        first.position = 5000
+        try fixture.append(first.transaction(3) + [first.rotate(to: "b.000002")])
+        var second = try begin("b.000002", after: "1-3")
+        #expect(second.position == old[0].position)
+        let name = level == .six ? "b_kb.000004" : "e2-b.000002"
+        func expectRefusal(at offset: UInt64) throws {
+            #expect(try dump("b.000002", offset).error?.message.contains("ask for '\(name)'") == true, "\(offset)")
+        }
+        for offset in [4, old[0].position] { try expectRefusal(at: offset) }
+        try fixture.roll()
+        try expectRefusal(at: old[0].position)
+        try fixture.append(second.transaction(4, rowBytes: [3000]))
+        for offset in [4, old[0].position, second.position] { try expectRefusal(at: offset) }
+        #expect(try dump(name, old[0].position).numbers == [4])
+        #expect(try dump("node:b.000002", old[0].position).numbers == [2, 3, 4])
+        #expect(try dump("b.000009", 4).error?.code == .fatalErrorReadingBinlog)
+        // The new server has not had these positions as the upstream.
+        #expect(try dump("b.000001", 4).numbers == [1, 2, 3, 4])
+        #expect(try dump("b.000002", old[3].position + UInt64(old[3].bytes.count)).numbers == [3, 4])
+    }
+
+    @Test func `a position that means the same at both servers is served`() throws {
+        _ = try fillOld(.six)
+        let end = fixture.state.position
+        var file = SourceFile("b.000002")
+        try fixture.append([file.format()], beginsEpoch: true)
+        file.position = end
+        try fixture.append(file.transaction(3))
+        #expect(try dump("b.000002", end).numbers == [3])
+    }
 }

@@ -65,7 +65,7 @@ final class LogFixture {
             next.lost = startSet
             next.executed = next.executed.union(startSet)
         }
-        if next.epoch == 0 || beginsEpoch { next.beginEpoch(next.nextEpoch) }
+        if next.epoch == 0 || beginsEpoch { next.beginEpoch(next.nextEpoch, with: format.file) }
         next.file = format.file
         next.position = format.position
         try write(try factory.segment(next, term: 1, commitIndex: factory.state.index))
