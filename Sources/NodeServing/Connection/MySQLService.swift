@@ -75,6 +75,9 @@ package final class MySQLService: Sendable {
 
     package func setHandshake(_ handshake: ServerHandshake.Configuration) { self.handshake.withLock { $0 = handshake } }
 
+    /// The number for a new connection.
+    func makeConnectionID() -> UInt32 { registry.makeID(at: hostname, of: committed.snapshot.state.membership) }
+
     /// Whether a user is a named consumer that cannot read compressed transactions.
     func expandsPayloads(for user: String) -> Bool {
         committed.snapshot.state.settings.consumers.contains { $0.name == user && $0.expandCompressed }
@@ -97,7 +100,10 @@ package final class MySQLService: Sendable {
     /// Whether there has been no leader for a long time.
     package var isCutOff: Bool { isolation.withLock { $0.isCutOff } }
 
-    package func setCutOff(_ isCutOff: Bool) { isolation.withLock { $0.isCutOff = isCutOff } }
+    package func setCutOff(_ isCutOff: Bool) {
+        // Tools make a new UUID for each connection, so their counts would stay forever.
+        isolation.withLock { $0 = Isolation(isCutOff: isCutOff, counts: isCutOff ? $0.counts : [:]) }
+    }
 
     /// Whether a replica should ask another node: this one is cut off, and has nothing that the replica lacks.
     ///

@@ -7,8 +7,12 @@ import NodeConsensus
 
 /// The commands that begin a dump, and what a client sends during one.
 extension ReplicaConnection {
+    /// The time before a dump is refused by closing its connection. Some tools connect again without a pause.
+    static let closeDelay: TimeAmount = .milliseconds(200)
+
     func register(_ command: RegisterReplicaCommand, _ context: ChannelHandlerContext) {
         client.host = String(decoding: command.host, as: UTF8.self)
+        client.isRegistered = true
         service.registry.update(client.id) {
             $0.serverID = command.serverID
             $0.reportedHost = client.host
@@ -44,12 +48,13 @@ extension ReplicaConnection {
             expandsPayloads: service.expandsPayloads(for: client.user), isSemiSync: session.isSemiSyncReplica,
             compressedSequenceAfterRequest: session.compressedSequenceAfterRequest,
             heartbeatNanoseconds: session.heartbeatPeriodNanoseconds.flatMap { $0 == 0 ? nil : $0 },
-            writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "", bounds: client.bounds)
+            writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "", bounds: client.bounds,
+            isRegistered: client.isRegistered)
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if service.sendsOn(request) { return refuse(request, .cutOff, context) }
-        findStart(of: request, context)
+        checkPlace(of: request, context)
     }
 
     func refuse(_ request: ReplicaRequest, _ failure: DumpFailure, _ context: ChannelHandlerContext) {
@@ -58,7 +63,9 @@ extension ReplicaConnection {
         if !failure.missing.isEmpty { metadata["missing"] = "\(failure.missing.text(upTo: GTIDSet.maxLoggedBytes))" }
         let isNew = service.noteRefusal(of: request, from: client, because: failure)
         if isNew { service.logger.notice("a dump was refused", metadata: metadata) }
-        sendError(failure.packet, context)
+        if request.gets(failure) { return sendError(failure.packet, context) }
+        let resume = suspend(context) { self.close(context) }
+        context.eventLoop.scheduleTask(in: Self.closeDelay) { resume() }
     }
 
     func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {

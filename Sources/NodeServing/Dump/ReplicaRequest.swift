@@ -35,6 +35,16 @@ struct ReplicaRequest: Sendable {
     var replicaUUID: String
     /// Nil unless the login is bounded.
     var bounds: DumpBounds?
+    /// Whether the reader has sent COM_REGISTER_SLAVE.
+    var isRegistered: Bool = false
+    /// Whether the reader has named its first file in a way that only nodes know; see ``AmbiguousPosition``.
+    var hasNodesName: Bool = false
+
+    /// Whether a FORMAT_DESCRIPTION must follow a ROTATE inside a file, too.
+    ///
+    /// Replicas of MariaDB and MySQL 5.7 forget the format at a ROTATE. But `mysqlbinlog --raw`, which asks for a place and does not
+    /// register, begins its copy of the file again at each FORMAT_DESCRIPTION.
+    var needsFormatAfterRotate: Bool { place == nil || isRegistered }
 
     /// The place that the reader asked for, in either way; nil if it asked only by GTID.
     var place: UpstreamPosition? {
@@ -51,4 +61,12 @@ struct ReplicaRequest: Sendable {
     /// This is of no use if it only reads up to the end of the log. If compressed transactions are expanded, its ACKs would name positions
     /// that no event has.
     var asksForACKs: Bool { isSemiSync && !isNonBlocking && !expandsPayloads }
+
+    /// Whether the reader is sent the error. If not, only its connection is closed.
+    ///
+    /// All readers connect again after a lost connection, but go-mysql and others end at any error. So a temporary one is only sent to
+    /// readers that ask as MySQL's replica does, and to those that end with the log: they must not take the close for that end.
+    func gets(_ failure: DumpFailure) -> Bool {
+        !failure.isTemporary || isNonBlocking || (wantsHeartbeatV2 && announcedChecksum == .crc32)
+    }
 }

@@ -144,6 +144,8 @@ final class BinlogFiles: Sendable {
             isFirst = false
             if let found = try find(target, in: segment, parts(segment), &next, snapshot) { return found }
         }
+        // No later file will have one of the upstream's own names.
+        guard state.otherName(ofUpstreamFile: target.file) == nil else { throw DumpFailure.unknownFile }
         guard canWait, next == nil, target.isComparable(to: end), target.isAtOrAfter(end) else { throw DumpFailure.unknownFile }
         return place
     }
@@ -205,7 +207,7 @@ final class BinlogFiles: Sendable {
         }
         // The reader has the part of the file that is in earlier segments.
         let start = segment.startState
-        guard target == segment.start, !start.isFirstContact, !start.isAfterFormat else { return nil }
+        guard target == segment.start, !start.isFirstContact || start.beginsFirstFile, !start.isAfterFormat else { return nil }
         return Place(segment: segment, firstIndex: segment.firstIndex, position: target, isNextEvent: true)
     }
 
@@ -254,7 +256,7 @@ final class BinlogFiles: Sendable {
     }
 
     /// The header of the next event in the current entry.
-    private static func nextEvent(_ reader: inout SegmentReader) throws -> EventHeader {
+    static func nextEvent(_ reader: inout SegmentReader) throws -> EventHeader {
         let count = try reader.fillPayload(atLeast: EventHeader.byteCount)
         let header = try EventHeader(decoding: reader.payload(count))
         guard UInt64(header.eventLength) <= reader.payloadRemaining else {
@@ -283,6 +285,7 @@ final class BinlogFiles: Sendable {
         var list = BinlogFileList()
         for (index, segment) in segments.enumerated() {
             let known = indexes.knownParts(of: segment, through: visible)
+            if segment.startState.beginsFirstFile { list.append(segment.start) }
             for part in known.parts { list.append(part) }
             guard known.unreadBytes > 0 else { continue }
             if known.parts.isEmpty { list.append(segment.start) }
@@ -314,7 +317,7 @@ extension Segment {
     /// - Parameter next: the segment that follows.
     /// - Returns: nil if it is not known, because the names in `next` are those of another server.
     fileprivate func end(before next: Segment) -> UpstreamPosition? {
-        next.startState.epoch == startState.epoch || next.startState.hasFilePrefix ? next.startState.binlogEnd : nil
+        next.startState.epoch == startState.epoch || !ServedNames(next.startState).areUpstreams ? next.startState.binlogEnd : nil
     }
 
     /// Whether the segment may have the event at a position, judging by its beginning and end.
@@ -349,6 +352,9 @@ extension LogState {
     var binlogEnd: UpstreamPosition {
         UpstreamPosition(file: servedFile, offset: isAfterFormat ? position + previousGTIDsBytes : position)
     }
+
+    /// Whether the next event is the FORMAT_DESCRIPTION of the log's first file, whose first transactions the log may lack.
+    fileprivate var beginsFirstFile: Bool { isFirstContact && position == BinlogDumpGTIDCommand.firstEventPosition }
 
     /// Whether only the FORMAT_DESCRIPTION of the last file is stored, and `offset` is in the PREVIOUS_GTIDS after it, or at its end.
     fileprivate func isInPreviousGTIDs(_ offset: UInt64) -> Bool {
