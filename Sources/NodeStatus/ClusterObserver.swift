@@ -242,7 +242,7 @@ package struct ClusterObserver: Sendable {
             alerts.append(
                 AlertAnswer(
                     code: .definitionsUnavailable, message: "the upstream cannot be asked for the definitions of tables: \(reason)",
-                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask get error 1053."))
+                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask wait or fail."))
         }
         alerts += repairStatus().damaged.map {
             AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)

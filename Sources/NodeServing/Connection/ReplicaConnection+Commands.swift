@@ -2,7 +2,6 @@ import Common
 import MySQLWire
 import NIOCore
 import NodeConsensus
-import Synchronization
 
 /// The commands of a client that has logged in, and SQL.
 extension ReplicaConnection {
@@ -98,7 +97,7 @@ extension ReplicaConnection {
         if known.getsDefinitions {
             var evaluator = SQLEvaluator(session: session, facts: known)
             do {
-                if let query = try evaluator.definitionQuery(text) { return ask(query, evaluator, context) }
+                if let question = try evaluator.definitionQuestion(text) { return ask(question, evaluator, since: .now(), context) }
             } catch { return sendError(error.packet, context) }
         }
         answer(text, known, isBinary: false, context) { session, facts in
@@ -106,27 +105,8 @@ extension ReplicaConnection {
         }
     }
 
-    /// Answers with what the upstream answers.
-    private func ask(_ query: SQLDefinitionQuery, _ evaluator: SQLEvaluator, _ context: ChannelHandlerContext) {
-        let outcome = DefinitionOutcome()
-        var timeout: Scheduled<Void>?
-        let resume = suspend(context) { [self] in
-            timeout?.cancel()
-            var evaluator = evaluator
-            switch outcome.value.withLock({ $0 }) {
-            case .failure(let error): sendError(error, context)
-            case .success(let all):
-                do throws(SQLError) { send(try evaluator.select(from: all, by: query), context) } catch { sendError(error.packet, context) }
-            }
-        }
-        timeout = context.eventLoop.scheduleTask(in: Definitions.answerTimeout) { resume() }
-        service.definitions.ask(query.subject) { answer in
-            outcome.value.withLock { $0 = answer }
-            resume()
-        }
-    }
-
-    private func send(_ result: ResultSet, _ context: ChannelHandlerContext) {
+    /// Sends rows in the text protocol.
+    func send(_ result: ResultSet, _ context: ChannelHandlerContext) {
         var writer = PacketWriter(sequence: parser.nextSequence)
         var encoder = ResultSetEncoder(columns: result.columns, capabilities: handshake.capabilities, status: status, into: &writer)
         for row in result.rows { encoder.append(row, into: &writer) }
@@ -188,11 +168,6 @@ extension ReplicaConnection {
         if !queryOnly || service.registry.isDumping(number) { _ = service.registry.close(number) }
         sendOK(context)
     }
-}
-
-/// Takes the upstream's answer from its thread to the connection's loop.
-private final class DefinitionOutcome: Sendable {
-    let value = Mutex<Result<ResultSet, ErrorPacket>>(.failure(Definitions.unavailable("it has not answered in time")))
 }
 
 extension SQLError {

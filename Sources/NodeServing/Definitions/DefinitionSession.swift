@@ -11,6 +11,8 @@ struct DefinitionSession {
     private static let lockWaitSeconds = 8
     /// For each step of the login. It does not depend on the time that a question has left, because a failed login begins a pause for all.
     private static let loginMilliseconds: UInt64 = 10_000
+    /// Errors that are not about the question. 3169 is ER_SESSION_WAS_KILLED.
+    private static let interruptions: [ErrorCode] = [.serverShutdown, .queryInterrupted, .lockWaitTimeout, ErrorCode(rawValue: 3169)]
 
     let source: DefinitionSource
     /// When the login began.
@@ -43,14 +45,16 @@ struct DefinitionSession {
     /// The upstream's rows or its error.
     ///
     /// - Throws: ``ClientError`` if there is no answer. The session cannot be used any more.
-    func ask(_ subject: SQLDefinitionQuery.Subject, until deadline: MonotonicTime) throws(ClientError) -> Result<ResultSet, ErrorPacket> {
+    func ask(_ statement: String, until deadline: MonotonicTime) throws(ClientError) -> Result<ResultSet, ErrorPacket> {
         // For such a user, the server has no tables. Tools would take that for the truth, and skip all rows.
         guard grants.hasAnywhere("SELECT") || grants.hasAnywhere("REFERENCES") else {
             return .failure(ErrorPacket(.specificAccessDenied, "Access denied; this is a Kingbus binlog server: \(missingGrants ?? "")"))
         }
         connection.answerTimeoutMilliseconds = deadline.millisecondsLeft
-        switch try connection.answer(to: subject.statement) {
+        switch try connection.answer(to: statement) {
         case .rows(let result): return .success(result)
+        case .refused(let error) where Self.interruptions.contains(error.code):
+            throw ClientError(.server(error.code), at: connection.endpoint, error.message)
         case .refused(let error): return .failure(error)
         case .ok: throw ClientError(.malformed, at: connection.endpoint, "its answer has no columns")
         }

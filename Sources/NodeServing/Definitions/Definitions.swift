@@ -8,7 +8,7 @@ import NIOCore
 ///
 /// Questions wait in one queue. Each connection to the upstream has a thread, and both end when there are no more questions.
 package final class Definitions: @unchecked Sendable {  // All variables are used inside the monitor.
-    /// The time for an answer, with the time in the queue and the login.
+    /// The time for the first attempt, with the time in the queue and the login.
     static let answerTimeout = TimeAmount.seconds(10)
     static let maxConnections = 2
     /// Short, because the upstream may have few free connections.
@@ -24,19 +24,49 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
 
     package typealias Source = @Sendable () throws(DefinitionSource.Absence) -> DefinitionSource
 
+    /// The result of one attempt.
+    enum Answer: Hashable, Sendable {
+        case rows(ResultSet)
+        /// The upstream's own error, or 1053 for a failure that a person must correct.
+        case error(ErrorPacket)
+        /// No upstream can be asked now. A later attempt may succeed.
+        case unavailable
+    }
+
+    /// Why a job got no answer.
+    private struct Failure {
+        /// ER_SERVER_OFFLINE_MODE. A primary refuses logins with it while it is replaced.
+        private static let offline = ErrorCode(rawValue: 3032)
+
+        let reason: String
+        /// Whether it lasts until a person corrects something, such as a password.
+        let isLasting: Bool
+
+        init(_ reason: String) { (self.reason, isLasting) = (reason, false) }
+
+        init(_ error: ClientError) {
+            reason = "\(error.endpoint): \(error.reason)"
+            if case .refused(let code) = error.code {
+                isLasting = !error.isTransient && code != Self.offline
+            } else {
+                isLasting = error.code == .malformed
+            }
+        }
+    }
+
     private struct Job {
-        let deadline = MonotonicTime.inMilliseconds(UInt64(Definitions.answerTimeout.nanoseconds / 1_000_000))
+        let deadline: MonotonicTime
         /// Whether a person checks the login and the privileges. That needs a new session, even during a pause.
         var isCheck = false
         /// Gets a session, whether that is new, and the deadline. Returns false if the job must be repeated with a new session.
         var run: @Sendable (DefinitionSession, Bool, MonotonicTime) throws(ClientError) -> Bool
         /// Gets the reason if there is no answer.
-        var fail: @Sendable (String) -> Void
+        var fail: @Sendable (Failure) -> Void
     }
 
     private struct Pause {
         var source: DefinitionSource
-        var reason: String
+        var failure: Failure
         var milliseconds: UInt64
         var end: MonotonicTime
     }
@@ -64,24 +94,26 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         return failure.reason
     }
 
-    /// The error if the upstream does not answer. Clients try again after it. After "no such table" or an empty list, they would skip rows.
-    static func unavailable(_ reason: String) -> ErrorPacket {
-        ErrorPacket(.serverShutdown, "This Kingbus binlog server cannot ask its upstream for definitions: \(reason)")
-    }
-
-    /// Calls `completion` once, on another thread, with the upstream's rows or error, or with ``unavailable(_:)``.
-    func ask(_ subject: SQLDefinitionQuery.Subject, completion: @escaping @Sendable (Result<ResultSet, ErrorPacket>) -> Void) {
-        let job = Job { (session, isNew, deadline) throws(ClientError) in
-            let answer = try session.ask(subject, until: deadline)
+    /// Makes one attempt, and calls `completion` once, on another thread.
+    ///
+    /// - Parameter statement: one that the node has written, never a client's text.
+    func ask(_ statement: String, within time: TimeAmount, completion: @escaping @Sendable (Answer) -> Void) {
+        let job = Job(deadline: Self.deadline(in: time)) { (session, isNew, deadline) throws(ClientError) in
+            let answer = try session.ask(statement, until: deadline)
             // A privilege that was granted a moment ago may apply only to a new session.
             if case .failure(let error) = answer, error.sqlState == ErrorCode.specificAccessDenied.sqlState.description {
                 self.outdateSessions()
                 guard isNew else { return false }
             }
-            completion(answer)
+            switch answer {
+            case .success(let rows): completion(.rows(rows))
+            case .failure(let error): completion(.error(error))
+            }
             return true
-        } fail: {
-            completion(.failure(Self.unavailable($0)))
+        } fail: { failure in
+            // After "no such table" or an empty list, clients would skip rows.
+            let message: String = "This Kingbus binlog server cannot ask its upstream for definitions: \(failure.reason)"
+            completion(failure.isLasting ? .error(ErrorPacket(.serverShutdown, message)) : .unavailable)
         }
         submit(job)
     }
@@ -90,11 +122,11 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     package func missingGrants() async -> String? {
         let unchecked = "the privileges of the upstream's user cannot be checked"
         let (warnings, continuation) = AsyncStream.makeStream(of: Optional<String>.self)
-        let job = Job(isCheck: true) { session, _, _ in
+        let job = Job(deadline: Self.deadline(in: Self.answerTimeout), isCheck: true) { session, _, _ in
             continuation.yield(session.missingGrants)
             return true
-        } fail: { reason in
-            _ = continuation.yield("\(unchecked): \(reason)")
+        } fail: { failure in
+            _ = continuation.yield("\(unchecked): \(failure.reason)")
         }
         submit(job)
         let timer = Task {
@@ -105,6 +137,8 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         for await warning in warnings { return warning }
         return "\(unchecked): it has not answered in time"
     }
+
+    private static func deadline(in time: TimeAmount) -> MonotonicTime { .inMilliseconds(UInt64(time.nanoseconds / 1_000_000)) }
 
     private func outdateSessions() { monitor.locked { earliestStart = .now } }
 
@@ -123,7 +157,8 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     private func work() {
         var session: DefinitionSession?
         while let job = nextJob(orClose: &session) {
-            let reason = perform(job, in: &session)
+            let failure: Failure? = perform(job, in: &session)
+            let reason: String? = failure?.reason
             monitor.locked {
                 guard let reason else {
                     lastFailure = nil
@@ -135,10 +170,10 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
                 defer { loggedReason = reason }
                 return loggedReason != reason
             }
-            guard let reason else { continue }
+            guard let failure, let reason else { continue }
             session = nil
             if isNew { logger.warning("the upstream cannot be asked for the definitions of tables", metadata: ["reason": "\(reason)"]) }
-            job.fail(reason)
+            job.fail(failure)
         }
     }
 
@@ -157,16 +192,16 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     }
 
     /// Returns the reason if the job gets no answer.
-    private func perform(_ job: Job, in session: inout DefinitionSession?) -> String? {
-        guard .now < job.deadline else { return "earlier questions have taken too long" }
-        guard let find = monitor.locked({ self.source }) else { return "the node is starting" }
+    private func perform(_ job: Job, in session: inout DefinitionSession?) -> Failure? {
+        guard .now < job.deadline else { return Failure("earlier questions have taken too long") }
+        guard let find = monitor.locked({ self.source }) else { return Failure("the node is starting") }
         let source: DefinitionSource
-        do { source = try find() } catch { return error.reason }
+        do { source = try find() } catch { return Failure(error.reason) }
         if let old = session, job.isCheck || old.source != source || isOutdated(old) { session = nil }
         while true {
             let isNew = session == nil
             if isNew, !job.isCheck, let pause = monitor.locked({ self.pause }), pause.source == source, .now < pause.end {
-                return pause.reason
+                return pause.failure
             }
             do throws(ClientError) {
                 let current: DefinitionSession
@@ -175,7 +210,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
                 if session != nil { return nil }
             } catch {
                 // The server may have closed a connection while it was idle.
-                guard !isNew, error.code == .closed else { return "\(error.endpoint): \(error.reason)" }
+                guard !isNew, error.code == .closed else { return Failure(error) }
                 session = nil
             }
         }
@@ -199,8 +234,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
             let next = last.map { min(2 * $0, longest) } ?? Self.pauseMilliseconds.first
             var failure: ClientError = error
             failure.reason += "; after this failed login, the node pauses for \(next / 1000) s"
-            let reason = "\(failure.endpoint): \(failure.reason)"
-            monitor.locked { pause = Pause(source: source, reason: reason, milliseconds: next, end: .inMilliseconds(next)) }
+            monitor.locked { pause = Pause(source: source, failure: Failure(failure), milliseconds: next, end: .inMilliseconds(next)) }
             throw failure
         }
     }

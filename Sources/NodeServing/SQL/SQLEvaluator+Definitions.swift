@@ -2,19 +2,37 @@ import Common
 import LogFormat
 import MySQLWire
 
+/// A statement of a client that the upstream answers.
+enum DefinitionQuestion: Hashable, Sendable {
+    case show(SQLDefinitionQuery)
+    case select(CatalogQuery)
+
+    /// The statement for the upstream, which the node has written.
+    var statement: String {
+        switch self {
+        case .show(let query): query.subject.statement
+        case .select(let query): query.statement
+        }
+    }
+}
+
 /// The node's part of a question about definitions.
 extension SQLEvaluator {
     /// Reads a statement by the rules of the session. Returns nil if it is not about definitions.
     ///
     /// - Throws: as ``SQLDefinitionQuery/init(parsing:version:sqlMode:database:)``.
-    mutating func definitionQuery(_ text: [UInt8]) throws(SQLError) -> SQLDefinitionQuery? {
+    mutating func definitionQuestion(_ text: [UInt8]) throws(SQLError) -> DefinitionQuestion? {
         let mode = try value(of: .systemVariable(nil, "sql_mode")).text ?? ""
-        return try SQLDefinitionQuery(parsing: text, version: facts.version.number, sqlMode: mode, database: session.database)
+        let version: Int = facts.version.number
+        if let query = try SQLDefinitionQuery(parsing: text, version: version, sqlMode: mode, database: session.database) {
+            return .show(query)
+        }
+        return CatalogQuery(parsing: text, version: version, sqlMode: mode, database: session.database).map { .select($0) }
     }
 
-    /// Applies the query's LIKE or WHERE to the upstream's answer. The values keep their bytes.
-    mutating func select(from all: ResultSet, by query: SQLDefinitionQuery) throws(SQLError) -> ResultSet {
-        guard query.like != nil || query.filter != nil else { return all }
+    /// Applies the LIKE or WHERE of a SHOW to the upstream's answer. The values keep their bytes.
+    mutating func select(from all: ResultSet, by question: DefinitionQuestion) throws(SQLError) -> ResultSet {
+        guard case .show(let query) = question, query.like != nil || query.filter != nil else { return all }
         var result = ResultSet(columns: all.columns)
         var ignoresCase = true
         switch query.subject {

@@ -53,7 +53,7 @@ extension SQLEvaluator {
         return SQLResultSet(columns: columns, rows: rows)
     }
 
-    /// - Throws: 1146, or 1046 if no schema is named: there are no other tables.
+    /// - Throws: ``tableError(_:)`` for other tables.
     private func rows(of table: [String]) throws(SQLError) -> SQLResultSet {
         let schema = table.count > 1 ? table[table.count - 2] : session.database
         guard ["information_schema", "performance_schema"].contains(schema?.lowercased()) else { throw tableError(table) }
@@ -75,6 +75,8 @@ extension SQLEvaluator {
         }
     }
 
+    /// A node reports only MySQL's own tables as missing, which monitors expect of some servers. Other tables may exist at the upstream, and a
+    /// tool would take them for dropped.
     private func tableError(_ parts: [String]) -> SQLError {
         var parts = parts
         if parts.count == 1 {
@@ -84,6 +86,17 @@ extension SQLEvaluator {
             parts.insert(database, at: 0)
         }
         let name = parts.joined(separator: ".").prefix(SQLLimits.maxQuotedCharacters)
+        let schema: String = parts[parts.count - 2]
+        if CatalogQuery.passes(schema: schema, table: parts[parts.count - 1]) {
+            guard !facts.getsDefinitions else {
+                return .unsupported("this SELECT from '\(name)'; send it as UTF-8 text, without functions, joins, groups and subqueries")
+            }
+            return SQLError(
+                1227, "42000", "Access denied; this is a Kingbus binlog server: '\(name)' needs kingbus-ctl users definitions USER on")
+        }
+        guard ["information_schema", "performance_schema", "mysql", "sys"].contains(schema.lowercased()) else {
+            return SQLError(1142, "42000", "SELECT command denied for table '\(name)'; this is a Kingbus binlog server, which has no rows")
+        }
         return SQLError(1146, "42S02", "Table '\(name)' doesn't exist; this is a Kingbus binlog server, which has no tables")
     }
 }

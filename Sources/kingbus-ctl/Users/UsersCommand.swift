@@ -104,7 +104,8 @@ struct UsersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Decides whether a user may ask for the definitions of tables.",
             discussion: """
-                Nodes pass this user's SHOW DATABASES, SHOW TABLES, SHOW CREATE TABLE, SHOW COLUMNS, DESCRIBE and SHOW INDEX to the upstream. \
+                Nodes pass this user's SHOW DATABASES, SHOW TABLES, SHOW CREATE TABLE, SHOW COLUMNS, DESCRIBE and SHOW INDEX to the upstream, \
+                and simple SELECTs of definitions from information_schema. \
                 They never read rows there. The change applies at once, also to open connections.
 
                 The command warns if the upstream's user lacks a privilege for these statements.

@@ -8,7 +8,7 @@ extension IntegrationTests {
     /// What canal (1.1.9-SNAPSHOT) and go-mysql ask, in the order of their sources, at a follower and at the primary.
     @Suite("Definitions", .serialized) struct Definitions {
         @Test(
-            "canal and go-mysql get the primary's answers at a follower, and nothing else reaches the primary",
+            "change-data tools get the primary's answers at a follower, and nothing else reaches the primary",
             arguments: isLongRun ? MySQLRelease.allCases : [.default])
         func conversations(with release: MySQLRelease) async throws {
             guard try await release.isAvailable else { return }
@@ -18,6 +18,7 @@ extension IntegrationTests {
             let warning = try await scene.checkGrants()
             #expect(warning.contains("GRANT SELECT ON *.* TO ") && !warning.contains("GRANT REFERENCES"), "\(warning)")
             try await scene.followCanal()
+            try scene.compareCatalog()
 
             try await scene.grant("SELECT")
             #expect(try await scene.checkGrants() == "definitions are on for canal\n")
@@ -26,7 +27,8 @@ extension IntegrationTests {
             try scene.compareOtherForms()
             try await scene.expectNothingElseReachesThePrimary()
             try await scene.expectOnlyThisUser()
-            try await scene.expectErrorWithoutPrimary()
+            try await scene.expectWaitWithoutPrimary()
+            if isLongRun, release == .default { try await scene.expectEndOfWait() }
         }
     }
 }
@@ -204,6 +206,22 @@ private struct DefinitionScene {
 
     // MARK: - Other statements
 
+    /// Questions of the kinds that Debezium, tap-mysql and python-mysql-replication ask, and the rest of the grammar.
+    func compareCatalog() throws {
+        let compare = try comparing()
+        for sql in [
+            "SELECT schema_name, default_collation_name FROM information_schema.schemata ORDER BY 1",
+            "SELECT table_name, table_type, table_rows FROM information_schema.tables WHERE table_schema IN ('shop') AND table_name = '商品'",
+            "SELECT COLUMN_NAME FROM INFORMATION_SCHEMA.COLUMNS WHERE TABLE_SCHEMA = 'shop' AND TABLE_NAME = '商品' ORDER BY ORDINAL_POSITION",
+            #"select 1, c.column_type t from information_schema.columns c where table_name like '2026\_%' order by t desc limit 1, 2"#,
+            "use shop; select count(*) from information_schema.statistics where table_schema = database() and not seq_in_index > 1",
+            "use information_schema; select distinct table_schema from key_column_usage where table_schema not in ('mysql') order by 1",
+        ] {
+            #expect(try compare(sql).last?.rows.isEmpty == false, "\(sql)")
+        }
+        #expect(try compare("select nothing from information_schema.tables")[0].code == 1054)
+    }
+
     func compareOtherForms() throws {
         let compare = try comparing()
         for sql in [
@@ -244,6 +262,9 @@ private struct DefinitionScene {
             "desc table shop.secrets", "show databases where (select note from shop.secrets) like 'a%'",
             "show tables from shop where exists (select 1 from shop.secrets)", "show tables from shop where load_file('secrets') is null",
             "show tables from shop /*! where (select 1 from shop.secrets) */", "show columns from shop.orders where sleep(100)",
+            "select (select note from shop.secrets) from information_schema.tables",
+            "select * from information_schema.tables, shop.secrets",
+            "select * from information_schema.column_statistics",
             // In gbk, the last byte of this character and a backtick are one character.
             "show tables from `商`` where (select 1 from shop.orders) -- `", "show tables from `shop\\`` where 1 -- `",
             "show tables from `shop``\u{301} where 1 -- `", "desc shop.gone; drop table shop.secrets",
@@ -254,6 +275,8 @@ private struct DefinitionScene {
         let quoted = #"SELECT * FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'shop' AND TABLE_NAME = 'x\' OR \'1' LIMIT 1"#
         let entry = try node.ask(quoted)
         #expect(entry.code == nil && entry.rows.isEmpty)
+        let pattern = #"select table_name from information_schema.tables where table_name like '2026\_%' or table_name = 'x\' OR \'1'"#
+        #expect(try node.ask(pattern).rows == [["2026_log"]])
 
         let sent = try await primary.query(
             """
@@ -269,6 +292,7 @@ private struct DefinitionScene {
         let account = MySQLServer.Account()
         let other = try RecordingClient(port: follower.mysqlPort, user: account.name, password: account.password)
         #expect(try ["show databases", "desc shop.orders", "use shop"].map { try other.ask($0).code } == [1227, 1235, 1049])
+        #expect(try other.ask("select * from information_schema.columns").code == 1227)
         let node = try atNode()
         for (state, code) in [("off", 1235), ("on", nil)] as [(String, UInt16?)] {
             _ = try await control("users", "definitions", "canal", state)
@@ -276,15 +300,26 @@ private struct DefinitionScene {
         }
     }
 
-    func expectErrorWithoutPrimary() async throws {
+    func expectWaitWithoutPrimary() async throws {
         let node = try atNode()
         #expect(try node.ask("desc shop.orders").code == nil)
         await primary.kill()
-        for sql in ["show databases", "show create table shop.gone; do 1"] { #expect(try node.ask(sql).code == 1053) }
+        node.send(.query(Array("desc shop.orders; select count(*) from information_schema.schemata".utf8)))
         #expect(try await control("users", "definitions", "canal", "on").contains("cannot be checked"))
         try await follower.waitToReport("the failure") { $0.alerts.contains { $0.code == "definitions_unavailable" } }
         try await primary.start()
-        try await eventually("an answer again") { try node.ask("desc shop.orders").rows.count == 4 }
+        #expect(try node.answers().map(\.rows.count) == [4, 1])
         try await follower.waitToReport("no failure") { !$0.alerts.contains { $0.code == "definitions_unavailable" } }
+        // Waiting does not help against this.
+        try await primary.execute("ALTER USER repl@'127.0.0.1' ACCOUNT LOCK")
+        try await eventually("an error after a refused login") { try node.ask("show tables from missing").code == 1053 }
+    }
+
+    func expectEndOfWait() async throws {
+        await primary.kill()
+        let (node, start) = (try atNode(), ContinuousClock.now)
+        node.send(.query(Array("show databases".utf8)))
+        try await eventually("the connection to end without an error", within: .seconds(240)) { node.isClosed }
+        #expect(start.duration(to: .now) > .seconds(100))
     }
 }

@@ -63,6 +63,11 @@ final class RecordingClient: @unchecked Sendable {  // One task uses it at a tim
 
     func askAll(_ sql: String) throws -> [Answer] {
         send(.query(Array(sql.utf8)))
+        return try answers()
+    }
+
+    /// The answers to the query that was sent last.
+    func answers() throws -> [Answer] {
         var answers: [Answer] = []
         while true {
             let (answer, status) = try nextAnswer()
@@ -74,6 +79,12 @@ final class RecordingClient: @unchecked Sendable {  // One task uses it at a tim
     func send(_ command: ClientCommand) {
         parser.nextSequence = 0
         send(command.encoded())
+    }
+
+    /// Whether the server has closed the connection, and nothing is left to read. It does not wait.
+    var isClosed: Bool {
+        var byte: UInt8 = 0
+        return recv(descriptor, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT)) == 0
     }
 
     private func nextAnswer() throws -> (Answer, StatusFlags) {

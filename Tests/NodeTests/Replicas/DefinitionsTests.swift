@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import Logging
-import MySQLWire
 import Testing
 
 @testable import NodeBase
@@ -11,21 +10,18 @@ import Testing
 @Suite struct DefinitionsTests {
     private let definitions = Definitions(logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
 
-    @Test func `a node that is cut off tells the client to try again, and reports the failure`() async {
+    @Test func `a node that is cut off lets the client wait, and reports the failure`() async {
         definitions.setSource { () throws(DefinitionSource.Absence) in
             let sealer = Sealer(key: [UInt8](repeating: 7, count: Sealer.keyBytes))
             return try DefinitionSource(ClusterSettings(segmentSize: 1 << 20), isRead: true, isCutOff: true, sealer)
         }
         #expect(definitions.recentFailure == nil)
-        let (answers, continuation) = AsyncStream.makeStream(of: Result<ResultSet, ErrorPacket>.self)
-        definitions.ask(.databases) { answer in
+        let (answers, continuation) = AsyncStream.makeStream(of: Definitions.Answer.self)
+        definitions.ask("SHOW DATABASES", within: Definitions.answerTimeout) { answer in
             continuation.yield(answer)
             continuation.finish()
         }
-        for await answer in answers {
-            guard case .failure(let error) = answer else { return #expect(Bool(false)) }
-            #expect(error.code == .serverShutdown && error.message.contains("no leader"))
-        }
+        for await answer in answers { #expect(answer == .unavailable) }
         #expect(definitions.recentFailure?.contains("no leader") == true)
     }
 
