@@ -144,6 +144,7 @@ package struct ClusterObserver: Sendable {
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.takesOrigin = true
         report.zone = zone
+        report.registered = mysql.registeredReplicas
         let heard = reports.all
         report.unheard = state.membership.members.filter { $0.name != identity.name && heard[memberID($0)]?.isFresh(.now()) != true }.map(
             \.name)

@@ -43,6 +43,7 @@ package final class MySQLService: Sendable {
     private let isolation = Mutex(Isolation())
     private static let maxSentOn = 8
     private let source = Mutex<(@Sendable () -> SourceFacts?)?>(nil)
+    private let clusterReplicas = Mutex<(all: @Sendable () -> [ReplicaFacts], onRegistration: @Sendable () -> Void)?>(nil)
     private let opener = Mutex<ArchiveOpener?>(nil)
     /// The longest part of a statement in the process list.
     private static let maxShownStatementBytes = 1 << 10
@@ -208,6 +209,32 @@ package final class MySQLService: Sendable {
         return facts
     }
 
+    /// The replicas that have registered at this node.
+    package var registeredReplicas: [ReplicaFacts] {
+        registry.connections.filter(\.isRegistered).map {
+            ReplicaFacts(serverID: $0.serverID, host: $0.reportedHost, port: $0.reportedPort, uuid: $0.serverUUID)
+        }
+    }
+
+    /// - Parameters:
+    ///   - all: the replicas of all nodes.
+    ///   - onRegistration: called when a replica has registered at this node.
+    package func setClusterReplicas(_ all: @escaping @Sendable () -> [ReplicaFacts], onRegistration: @escaping @Sendable () -> Void) {
+        clusterReplicas.withLock { $0 = (all, onRegistration) }
+    }
+
+    func replicaHasRegistered() { clusterReplicas.withLock { $0 }?.onRegistration() }
+
+    /// All nodes have one `server_id`, so the primary lists only one of them. Tools that go on from there must find every replica.
+    func addingReplicas(to facts: SQLFacts) -> SQLFacts {
+        var facts = facts
+        let all: [ReplicaFacts] = clusterReplicas.withLock { $0 }?.all() ?? registeredReplicas
+        // A replica that has changed its node may still have a connection at the former one.
+        var seen: Set<ReplicaFacts> = []
+        facts.replicas = all.filter { seen.insert($0).inserted }
+        return facts
+    }
+
     func addingFiles(to facts: SQLFacts) -> SQLFacts {
         var facts = facts
         facts.binlog.files = files.files(in: segments, committed.snapshot).map {
@@ -240,10 +267,6 @@ package final class MySQLService: Sendable {
         facts.binlogChecksum = state.checksum == .crc32 ? "CRC32" : "NONE"
         for other in registry.connections {
             if other.isSemiSync { facts.semiSyncReplicas += 1 }
-            if other.isRegistered {
-                facts.replicas.append(
-                    ReplicaFacts(serverID: other.serverID, host: other.reportedHost, port: other.reportedPort, uuid: other.serverUUID))
-            }
             let isAsking = UInt64(other.id) == connection.id
             let seconds = UInt64(max(0, (NIODeadline.now() - other.since).nanoseconds)) / 1_000_000_000
             facts.processes.append(

@@ -133,6 +133,7 @@ extension ReplicaConnection {
             }
             service.whenCaughtUp { _ in resume() }
         case .needs(.source): answer(text, service.addingSource(to: known), isBinary: isBinary, context, evaluate: evaluate)
+        case .needs(.replicas): answer(text, service.addingReplicas(to: known), isBinary: isBinary, context, evaluate: evaluate)
         case .needs(.binlogFiles):
             whenFilesAreKnown(context) { [self] in
                 answer(text, service.addingFiles(to: known), isBinary: isBinary, context, evaluate: evaluate)

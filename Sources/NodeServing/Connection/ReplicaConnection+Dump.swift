@@ -17,6 +17,7 @@ extension ReplicaConnection {
             $0.serverUUID = session.replicaUUID ?? ""
             $0.isRegistered = true
         }
+        service.replicaHasRegistered()
         sendOK(context)
     }
 

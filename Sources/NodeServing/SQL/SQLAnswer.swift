@@ -18,6 +18,8 @@ enum SQLNeed: Hashable, Sendable {
     case binlogFiles
     /// ``SQLFacts/source``.
     case source
+    /// ``SQLFacts/replicas``.
+    case replicas
     /// ``SQLFacts/isCaughtUp``.
     case committed
 }

@@ -48,7 +48,7 @@ extension SQLEvaluator {
             columns: isOldName
                 ? [.integer("Server_id"), .text("Host"), .integer("Port"), .integer("Master_id"), .text("Slave_UUID")]
                 : [.integer("Server_Id"), .text("Host"), .integer("Port"), .integer("Source_Id"), .text("Replica_UUID")],
-            rows: facts.replicas.map {
+            rows: (facts.replicas ?? []).map {
                 [
                     SQLValue(UInt64($0.serverID)), .text($0.host), SQLValue(UInt64($0.port)), SQLValue(UInt64(facts.serverID)),
                     .text($0.uuid),

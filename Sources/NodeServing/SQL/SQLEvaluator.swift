@@ -91,6 +91,7 @@ struct SQLEvaluator {
         switch subject {
         case .binaryLogStatus where !facts.isCaughtUp, .binaryLogs where !facts.isCaughtUp: .committed
         case .binaryLogs, .firstBinlogEvent: facts.binlog.files == nil ? .binlogFiles : nil
+        case .replicas: facts.replicas == nil ? .replicas : nil
         case .replicaStatus: facts.source == nil ? .source : nil
         default: nil
         }

@@ -27,7 +27,8 @@ struct SQLFacts: Sendable {
     var binlog = BinlogFacts()
     /// The server that Kingbus reads from; `.some(nil)` if there is none, and nil if no statement asked for it; see ``SQLNeed``.
     var source: SourceFacts??
-    var replicas: [ReplicaFacts] = []
+    /// The replicas of all nodes; nil if no statement asked for them.
+    var replicas: [ReplicaFacts]?
     /// How many replicas are served semi-synchronously.
     var semiSyncReplicas: UInt64 = 0
     /// The connections of this node.
@@ -95,8 +96,8 @@ package struct SourceFacts: Hashable, Sendable {
     }
 }
 
-/// A registered replica (COM_REGISTER_SLAVE).
-struct ReplicaFacts: Hashable, Sendable {
+/// A registered replica (COM_REGISTER_SLAVE). Members send it to each other in their reports, so its fields must stay.
+package struct ReplicaFacts: Codable, Hashable, Sendable {
     var serverID: UInt32
     /// As the replica reported it; often empty.
     var host: String

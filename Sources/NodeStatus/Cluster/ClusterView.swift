@@ -5,6 +5,7 @@ import NIOCore
 import NodeConsensus
 import NodeFailover
 import NodePeers
+import NodeServing
 import Raft
 
 /// The cluster as one node sees it, from its own state and the other members' reports.
@@ -95,6 +96,11 @@ package struct ClusterView: Sendable {
     /// The replicas of all nodes, in the order of the members.
     package var replicas: [ReplicaStatus] {
         membership.members.filter(isReachable).flatMap { report(of: $0)?.replicas ?? [] }
+    }
+
+    /// The rows of SHOW REPLICAS from all nodes, in the order of the members.
+    package var registeredReplicas: [ReplicaFacts] {
+        membership.members.filter(isReachable).flatMap { report(of: $0)?.registered ?? [] }
     }
 
     /// Readers that a node has refused and no node serves now, the newest first.

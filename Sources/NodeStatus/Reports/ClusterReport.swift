@@ -3,6 +3,7 @@ import FoundationEssentials
 import LogFormat
 import NodeBase
 import NodeFailover
+import NodeServing
 
 /// What a node reports to the other members once a second, for their status.
 ///
@@ -60,6 +61,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var zone: String?
     /// The members from which the node gets no reports. Releases before 0.6.0 do not report them.
     var unheard: [String]?
+    /// The node's rows of SHOW REPLICAS. Releases before 0.6.0 do not report them.
+    var registered: [ReplicaFacts]?
 
     /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
     func cannotAsk(_ server: String) -> Bool {
@@ -84,6 +87,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
             } else if report.archive?.writer?.archivedGTIDSet != nil || report.archive?.writer?.lostGTIDSet != nil {
                 report.archive?.writer?.archivedGTIDSet = nil
                 report.archive?.writer?.lostGTIDSet = nil
+            } else if let count = report.registered?.count, count > 0 {
+                report.registered?.removeLast((count + 1) / 2)
             } else if !report.replicas.isEmpty {
                 report.replicas.removeLast((report.replicas.count + 1) / 2)
             } else if !report.upstream.missingGTIDSet.isEmpty || !report.upstream.errantGTIDSet.isEmpty || !report.alerts.isEmpty {

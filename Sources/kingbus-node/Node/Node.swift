@@ -293,6 +293,7 @@ final class Node: Sendable {
                 host: host, port: port, isRunning: status.state == .running, isConnecting: status.state == .connecting,
                 error: status.reason ?? "", secondsBehind: status.lagSeconds.flatMap { $0 >= 0 && $0 < 1e15 ? UInt64($0) : nil })
         }
+        mysql.setClusterReplicas({ [self] in observer.clusterView().registeredReplicas }, onRegistration: { reporter.reportSoon() })
         mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
             try DefinitionSource(
                 committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running, isCutOff: mysql.isCutOff,
