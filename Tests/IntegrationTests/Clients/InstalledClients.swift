@@ -14,8 +14,10 @@ enum InstalledClients {
     }
 
     /// A Python that has these modules; nil if they could not be installed.
-    static func python(with modules: String) async throws -> String? {
-        let python = "\(try await prepared.value)/bin/python"
+    ///
+    /// - Parameter path: its place in the folder of the clients.
+    static func python(with modules: String, at path: String = "bin/python") async throws -> String? {
+        let python = "\(try await prepared.value)/\(path)"
         return (try? await Command.run(python, ["-c", "import \(modules)"]))?.status == .code(0) ? python : nil
     }
 
