@@ -144,6 +144,7 @@ package struct ClusterObserver: Sendable {
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.takesOrigin = true
         report.zone = zone
+        report.registered = mysql.registeredReplicas
         let heard = reports.all
         report.unheard = state.membership.members.filter { $0.name != identity.name && heard[memberID($0)]?.isFresh(.now()) != true }.map(
             \.name)
@@ -242,7 +243,7 @@ package struct ClusterObserver: Sendable {
             alerts.append(
                 AlertAnswer(
                     code: .definitionsUnavailable, message: "the upstream cannot be asked for the definitions of tables: \(reason)",
-                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask get error 1053."))
+                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask wait or fail."))
         }
         alerts += repairStatus().damaged.map {
             AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)
