@@ -36,6 +36,7 @@ data-dir: /var/lib/kingbus
 
 # A program that the leader runs before and after each change of the MySQL primary. Set it on all nodes.
 #failover-hook: /usr/local/bin/kingbus-hook
+#failover-hook-timeout: 10s
 
 # One JSON object for each log line.
 #log-format: json

@@ -167,6 +167,11 @@ package struct AdminClient: Sendable {
         try await send(.POST, path, try JSON.encode(body))
     }
 
+    /// Asks one node only.
+    package func post(_ path: String, _ body: some RequestParameters, to endpoint: String) async throws(ClusterError) -> Answer {
+        try await send(.POST, path, try JSON.encode(body), to: endpoint)
+    }
+
     package func delete(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ClusterError) -> Answer {
         try await send(.DELETE, path, try JSON.encode(body))
     }

@@ -45,8 +45,17 @@ struct AdminRoute: Sendable {
     var query: [QueryParameter] = []
     /// The status of a successful answer.
     var success = HTTPResponse.Status.ok
+    /// Whether a follower passes a change on to the leader.
+    var isForLeader: Bool = true
     let answer: Answer
     let respond: @Sendable (AdminRequest) async throws(AdminError) -> AdminAnswer
+
+    /// The same change, which each node carries out itself.
+    var local: AdminRoute {
+        var route = self
+        route.isForLeader = false
+        return route
+    }
 
     /// A request that changes nothing.
     static func read<Body: Codable & Sendable>(

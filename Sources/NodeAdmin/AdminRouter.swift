@@ -47,7 +47,7 @@ package enum AdminRouter {
         let body = try await JSONBody.collect(from: request)
         let origin = ChangeOrigin(request, context)
         let change = ForwardedChange(method: route.method, path: path, body: body, origin: origin)
-        if let answer = try await leader.forward(change) { return answer }
+        if route.isForLeader, let answer = try await leader.forward(change) { return answer }
         return try await origin.perform { () async throws(AdminError) in
             try await route.respond(AdminRequest(parameters: parameters, body: body))
         }

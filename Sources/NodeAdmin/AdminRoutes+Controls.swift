@@ -8,6 +8,7 @@ package protocol ControlsBackend: Sendable {
     func maintenanceAnswer() async -> MaintenanceListAnswer
     func beginMaintenance(_ request: MaintenanceRequest) async throws(AdminError) -> MaintenanceListAnswer
     func endMaintenance(_ end: MaintenanceEnd) async throws(AdminError) -> MaintenanceListAnswer
+    func testHook(_ request: HookTestRequest) async -> HookTestAnswer
     func historyAnswer() async -> HistoryAnswer
 }
 
@@ -16,6 +17,7 @@ extension AdminRoutes {
         [
             .read("/v1/failover/settings", "When a primary is replaced automatically.", node.failoverSettingsAnswer),
             .change(.put, "/v1/failover/settings", "Changes the settings of failover that are named.", body: node.setFailoverSettings),
+            .change(.post, "/v1/failover/hook", "Runs the hook of the node that answers, with the event test.", body: node.testHook).local,
             .read("/v1/maintenance", "The servers that Kingbus leaves alone for a time.", node.maintenanceAnswer),
             .change(
                 .put, "/v1/maintenance", "Begins the maintenance of a server or of the cluster, or gives it another end.",

@@ -31,6 +31,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var endedTasks: [EndedTask] = []
         /// See ``FailoverDecision/View/requested``; a name is here once for each request.
         var requested: [String] = []
+        /// See ``HookSchedule/waivedEpoch``.
+        var waivedEpoch: UInt64?
     }
 
     private struct EndedTask {
@@ -64,18 +66,21 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// Nil without `--failover-hook`. Like ``memory`` and ``hooks``, it belongs to the thread.
     private let hookRunner: HookRunner?
     private var hooks: HookSchedule
+    /// Nil without `--failover-hook`.
+    package let hookTrial: HookTrial?
     /// The term to which ``memory`` belongs; nil if this node does not lead.
     private var memoryTerm: UInt64?
     private var wasPrimarySilent = false
     private var thread: WorkerThread?
 
-    /// - Parameter hook: the path of the program that the leader runs around a change of the primary.
+    /// - Parameter hook: the program that the leader runs around a change of the primary.
     package init(
-        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, hook: String?, logger: Logger
+        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, hook: FailoverHook?, logger: Logger
     ) {
         self.times = times
-        hookRunner = hook.map { HookRunner(path: $0, logger: logger) }
-        hooks = HookSchedule(hasHook: hook != nil)
+        hookRunner = hook.map { HookRunner($0, logger: logger) }
+        hookTrial = hook.map { HookTrial($0, logger: logger) }
+        hooks = HookSchedule(for: hook)
         self.consensus = consensus
         committed = consensus.committed
         self.upstream = upstream
@@ -162,12 +167,15 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             shared.isStopped = true
             monitor.changed()
         }
+        hookTrial?.stop()
         watch.stop()
         thread?.join()
         thread = nil
         hookRunner?.keep(only: [])
         stopTasks()
-        monitor.locked { while !shared.tasks.isEmpty { _ = monitor.wait(until: .inMilliseconds(Self.interval)) } }
+        monitor.locked {
+            while !shared.tasks.isEmpty || hookTrial?.isRunning == true { _ = monitor.wait(until: .inMilliseconds(Self.interval)) }
+        }
     }
 
     /// The cluster's settings have changed, or a server has answered differently.
@@ -227,7 +235,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             let term = role.isLeader ? role.term : nil
             if term != memoryTerm {
                 (memory, memoryTerm) = (FailoverMemory(), term)
-                hooks = HookSchedule(hasHook: hookRunner != nil)
+                hooks = HookSchedule(for: hookRunner?.hook)
                 hookRunner?.keep(only: [])
                 stopTasks()
                 monitor.locked { (shared.status, shared.lacksCandidate) = (FailoverStatus(), false) }
@@ -333,6 +341,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var view = view(of: answers)
         memory.complete(&view, with: answers, at: .now())
         view.isOwnStep = monitor.locked { shared.ownStep.map { $0.step == view.settings.primary && $0.term == term } ?? false }
+        hooks.waivedEpoch = monitor.locked { shared.waivedEpoch }
         hooks.complete(&view, committed.snapshot.state.settings, at: .now())
         return view
     }
@@ -348,6 +357,13 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     }
 
     // MARK: - The hook
+
+    /// Lets the change of an epoch go on although its required hook fails. If the leader changes before it has noted that failure in the log,
+    /// the person has to ask again.
+    package func waiveHook(in epoch: UInt64) {
+        monitor.locked { shared.waivedEpoch = epoch }
+        wake()
+    }
 
     /// Starts and ends calls of the hook, and writes their results to the log.
     ///

@@ -128,6 +128,10 @@ struct KingbusNode: AsyncParsableCommand {
     var zone: String?
     @Option(help: "A program that the leader runs before and after each change of the MySQL primary.", completion: .file())
     var failoverHook: String?
+    @Option(help: "Kill the hook after this time, from 1s to 5m (default: 10s).")
+    var failoverHookTimeout: String?
+    @Flag(help: "In an automatic failover, promote no server until the hook has succeeded for the event closed.")
+    var failoverHookRequired = false
     @Option(help: "A file with the key that encrypts passwords in the log (default: DATA-DIR/secret).", completion: .file())
     var secretFile: String?
     @Option(help: "Certificate of the peer port, PEM. The node also presents it when it connects to other nodes.", completion: .file())

@@ -131,7 +131,8 @@ extension NodeConfiguration {
         guard zone.map(RegisteredServer.isName) != false else {
             throw NodeError("--zone must have \(RegisteredServer.nameRule)", exitCode: 64)
         }
-        failoverHook = try options.failoverHook.map(Self.checkedHook)
+        failoverHook = try Self.checkedHook(
+            options.failoverHook, timeout: options.failoverHookTimeout, isRequired: options.failoverHookRequired)
         maxUserConnections = options.maxUserConnections.map { Int($0) ?? 0 }
         guard maxUserConnections ?? 1 >= 1 else {
             throw NodeError("--max-user-connections must be a whole number, at least 1", exitCode: 64)

@@ -34,6 +34,10 @@ import Yams
         #expect(rests[0] == rests[1] && rests[0]?.contains("ProtectSystem") == true)
     }
 
+    @Test func `the sandbox lets a hook compile code while it runs, as JavaScript and Java do`() throws {
+        #expect(try !read("packaging/kingbus.service").contains("\nMemoryDenyWriteExecute"))
+    }
+
     @Test(arguments: ["kingbus", "kingbus@"]) func `the service starts the program with options that exist`(unit: String) throws {
         let commands = try read("packaging/\(unit).service").matches(of: /(?m)^Exec\w+=\/usr\/bin\/kingbus-node (.*)$/)
         #expect(commands.count == 2)

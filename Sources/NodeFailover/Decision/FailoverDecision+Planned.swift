@@ -8,7 +8,7 @@ extension FailoverDecision {
     static let leavingTimeout = 5.0
     /// After this time, in seconds, a `SET GLOBAL super_read_only = ON` has ended: it waits for up to four locks, three seconds each.
     static let lockTimeout = 13.0
-    /// For how long after the closing a planned change can go back, in seconds; the hook `closed` may take ten of them. Later, a person may have
+    /// For how long after the closing a planned change can go back, in seconds; the time of the hook `closed` counts. Later, a person may have
     /// promoted a server because there was no primary.
     static let returnTimeout = 20.0
 

@@ -69,6 +69,8 @@ package struct FailoverDecision {
         var evidence: [String: Evidence] = [:]
         /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
         var waitsForHook = false
+        /// Why the hook `closed` has failed, if the change waits for its success. It completes "the hook …".
+        var hookFailure: String?
         /// Whether Kingbus has tried to enable scheduled events just now.
         var areEventsBackingOff = false
         package var featureLevel = FeatureLevel.supported
@@ -390,6 +392,9 @@ package struct FailoverDecision {
         // Otherwise clients would write there before its commits wait for an ACK.
         if !facts.isReadOnly, name != primary.target || !isPromotedByHand(name) { return .perform(.makeReadOnly, on: name) }
         if facts.isReplicating { return .perform(.endReplication, on: name) }
+        if let failure = view.hookFailure {
+            return .wait(for: "the hook closed to succeed (it \(failure)), or for kingbus-ctl failover --to \(name) --force")
+        }
         return view.waitsForHook ? .wait(for: "the hook closed") : .change(.open(name))
     }
 }

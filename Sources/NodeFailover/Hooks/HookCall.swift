@@ -4,7 +4,7 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// One run of the program of `--failover-hook`: its argument and its input.
+/// One run of the program of `--failover-hook`: its argument, its input and its variables.
 struct HookCall: Hashable, Sendable {
     /// The argument before a planned change. The other ones are the names of events of the history.
     static let beforeChange = "before-change"
@@ -15,6 +15,14 @@ struct HookCall: Hashable, Sendable {
     var epoch: UInt64
     /// One line of JSON.
     var input: String
+    /// The fields of ``input``, for programs that cannot read JSON. What is not known is empty.
+    var variables: [String: String] = [:]
+
+    /// The call of ``HookTrial``. It is planned and has no old or next primary, so a hook that overlooks its name finds nothing to act on.
+    static func test(in settings: ClusterSettings) -> HookCall {
+        let event = HistoryEvent(.leaving, "a person tests the hook", subject: settings.failover.openPrimary?.name ?? "", cause: .request)
+        return HookCall("test", for: event, in: settings)
+    }
 
     /// - Parameters:
     ///   - name: nil for that of the event's kind.
@@ -40,10 +48,21 @@ struct HookCall: Hashable, Sendable {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         input = String(decoding: (try? encoder.encode(fields)) ?? Data(), as: UTF8.self) + "\n"
+        for (key, field) in fields { variables["KINGBUS_HOOK_\(key.uppercased())"] = field.variable }
     }
 
     private enum Field: Encodable {
         case text(String), number(UInt64), flag(Bool), null
+
+        var variable: String {
+            switch self {
+            // A message can quote a server, and no program starts with a zero byte in a variable.
+            case .text(let value): value.onOneLine
+            case .number(let value): "\(value)"
+            case .flag(let value): "\(value)"
+            case .null: ""
+            }
+        }
 
         func encode(to encoder: any Encoder) throws {
             var container = encoder.singleValueContainer()

@@ -11,6 +11,8 @@ import NIOCore
 /// A change waits for `before-change` and `closed`. A planned change first waits for all earlier calls, while the primary still works. `closed` begins
 /// at once, so that no earlier call delays a failover. A `promoted` of an earlier epoch is ended before that, because it would send clients to the
 /// closed server. The other events follow each other in the order of the history. The log has the end of each, so the next leader repeats only those that have not ended.
+///
+/// A required `closed` that fails in an automatic failover has not ended: it stays due in the log, and this leader or the next one repeats it.
 struct HookSchedule: Sendable {
     /// The call that the current step waits for.
     private struct Gate {
@@ -19,11 +21,21 @@ struct HookSchedule: Sendable {
         var isDue = true
         var endedAt: NIODeadline?
         var failure: String?
+        /// Whether the step goes on only after a success.
+        var mustSucceed: Bool = false
+        /// When it is run again after a failure; nil while it runs.
+        var repeatsAt: NIODeadline?
 
         var isCancelling: Bool { call.name == HookCall.beforeChange && failure != nil }
     }
 
+    /// The pause before a required call is repeated.
+    static let repeatPause: TimeAmount = .seconds(5)
+
     private let hasHook: Bool
+    private let isRequired: Bool
+    /// The epoch in which a person has allowed the change to go on although the required call fails.
+    var waivedEpoch: UInt64?
     private var gate: Gate?
     /// The calls after which no step waits, the oldest first.
     private var queue: [HookCall] = []
@@ -32,10 +44,10 @@ struct HookSchedule: Sendable {
     /// The settings at the last decision, while the cluster's feature level has no history. Events are then found by comparing them.
     private var settingsWithoutHistory: ClusterSettings?
 
-    init(hasHook: Bool) { self.hasHook = hasHook }
+    init(for hook: FailoverHook?) { (hasHook, isRequired) = (hook != nil, hook?.isRequired == true) }
 
     var wanted: [HookCall] {
-        guard let gate, gate.isDue, gate.endedAt == nil else { return Array(queue.prefix(1)) }
+        guard let gate, gate.isDue, gate.endedAt == nil, gate.repeatsAt == nil else { return Array(queue.prefix(1)) }
         return [gate.call] + queue.prefix(1)
     }
 
@@ -46,9 +58,11 @@ struct HookSchedule: Sendable {
         guard hasHook else { return }
         takeEvents(settings)
         updateGate(view, settings, at: now)
+        if let step = view.settings.primary { updateRequirement(step, at: now) }
         if queue.isEmpty { gate?.isDue = true }
         guard let gate else { return }
         view.waitsForHook = gate.endedAt == nil || gate.isCancelling
+        view.hookFailure = gate.mustSucceed ? gate.failure : nil
         // The time that a planned change may take begins after its hook.
         guard gate.call.name == HookCall.beforeChange else { return }
         view.stepAge = min(view.stepAge, Double((now - (gate.endedAt ?? now)).nanoseconds) / 1e9)
@@ -83,8 +97,19 @@ struct HookSchedule: Sendable {
         gate = Gate(call: HookCall(name, for: event, in: settings), isDue: step.step != .leaving, endedAt: hasEnded ? now : nil)
     }
 
+    private mutating func updateRequirement(_ step: PrimaryStep, at now: NIODeadline) {
+        let mustSucceed = isRequired && step.step != .leaving && step.cause.isAutomatic && waivedEpoch != step.epoch
+        gate?.mustSucceed = mustSucceed
+        guard let failed = gate, let repeatsAt = failed.repeatsAt else { return }
+        if !mustSucceed { return ended(failed.call, failure: failed.failure, at: now) }
+        if now >= repeatsAt { gate?.repeatsAt = nil }
+    }
+
     /// - Parameter failure: completes "the hook …"; nil if it has succeeded.
     mutating func ended(_ call: HookCall, failure: String?, at now: NIODeadline) {
+        if gate?.call == call, gate?.mustSucceed == true, failure != nil {
+            return gate = Gate(call: call, failure: failure, mustSucceed: true, repeatsAt: now + Self.repeatPause)
+        }
         if gate?.call == call { gate = Gate(call: call, endedAt: now, failure: failure) }
         if queue.first == call { queue.removeFirst() }
         if let number = call.number { ends[number] = .some(failure) }

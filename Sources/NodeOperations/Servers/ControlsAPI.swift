@@ -13,6 +13,8 @@ struct ControlsAPI: ControlsBackend {
     let committed: CommittedLog
     let failover: Failover
     let proposer: SettingsProposer
+    /// The name of this node.
+    let node: String
 
     func failoverSettingsAnswer() -> FailoverSettingsAnswer { FailoverSettingsAnswer(committed.snapshot.state.settings.failover.policy) }
 
@@ -38,6 +40,18 @@ struct ControlsAPI: ControlsBackend {
             settings.failover.endMaintenance { $0.server == end.server ?? "" }
         }
         return maintenanceAnswer()
+    }
+
+    func testHook(_ request: HookTestRequest) -> HookTestAnswer {
+        guard let trial = failover.hookTrial else {
+            return HookTestAnswer(node: node, failure: "is not set: the node has no --failover-hook", timeoutSeconds: nil, required: false)
+        }
+        var answer = HookTestAnswer(node: node, timeoutSeconds: trial.hook.timeoutSeconds, required: trial.hook.isRequired)
+        switch trial.progress(of: request.id.value, in: committed.snapshot.state.settings) {
+        case .running: answer.running = true
+        case .ended(let result): (answer.failure, answer.output) = (result.failure, result.lines)
+        }
+        return answer
     }
 
     func historyAnswer() -> HistoryAnswer {

@@ -56,6 +56,7 @@ struct FailoverAPI: FailoverBackend {
                 guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
                 return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
             }
+            if isForced { failover.waiveHook(in: primary.epoch) }
             return FailoverAnswer(epoch: primary.epoch - 1)
         }
         let closing = FailoverDecision.Change.close(adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk)

@@ -14,7 +14,7 @@ struct FailoverCommand: AsyncParsableCommand {
               kingbus-ctl failover auto on
               kingbus-ctl failover settings --detect-after 10s
             """,
-        subcommands: [Now.self, Auto.self, FailoverSettingsCommand.self],
+        subcommands: [Now.self, Auto.self, FailoverSettingsCommand.self, TestHookCommand.self],
         defaultSubcommand: Now.self
     )
 
@@ -53,7 +53,7 @@ struct FailoverCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("The next primary. (default: the best server)", valueName: "name"))
         var to: String?
 
-        @Flag(help: "Leave the primary at once, without making it read-only first.")
+        @Flag(help: "Leave the primary at once, without making it read-only first. With --to, also go on if a required hook fails.")
         var force = false
 
         @Flag(help: "Change nothing. Show which server would be chosen, why the others would not, and the writes that would delay it.")

@@ -4,6 +4,7 @@ import FoundationEssentials
 import Glibc
 import Logging
 import NodeBase
+import NodeFailover
 import NodeStatus
 
 /// Refuses a configuration with which the node cannot run.
@@ -35,12 +36,19 @@ extension NodeConfiguration {
     }
 
     /// Refuses a hook that cannot be run. Otherwise that would show only in a failover.
-    static func checkedHook(_ path: String) throws(NodeError) -> String {
+    static func checkedHook(_ path: String?, timeout: String?, isRequired: Bool) throws(NodeError) -> FailoverHook? {
+        guard let seconds = QuantityText.seconds(timeout ?? "10s"), FailoverHook.timeoutRange.contains(seconds) else {
+            throw NodeError("--failover-hook-timeout must be a time from 1s to 5m, in whole seconds", exitCode: 64)
+        }
+        guard let path else {
+            if isRequired { throw NodeError("--failover-hook-required needs --failover-hook", exitCode: 64) }
+            return nil
+        }
         guard access(path, X_OK) == 0, access(path + "/", F_OK) != 0 else {
             throw NodeError(
                 "--failover-hook \(path) is not a program that this user may run; give its path, without arguments", exitCode: 64)
         }
-        return path
+        return FailoverHook(path: path, timeoutSeconds: seconds, isRequired: isRequired)
     }
 
     /// The folder in which the node would create its data directory.

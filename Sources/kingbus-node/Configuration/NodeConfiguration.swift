@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import Logging
 import NodeBase
+import NodeFailover
 
 /// The node's options, checked.
 struct NodeConfiguration: Sendable {
@@ -58,7 +59,7 @@ struct NodeConfiguration: Sendable {
     /// Nil if it is not set.
     var zone: String?
     /// The program that this node runs around a change of the MySQL primary while it leads.
-    var failoverHook: String?
+    var failoverHook: FailoverHook?
     var secretFile: String
     var peerTLS: PeerTLSFiles?
     var mysqlTLS: TLSFiles?

@@ -69,6 +69,26 @@ extension IntegrationTests {
             #expect(try hook.calls("closed").last?.cause == "adoption")
         }
 
+        @Test("each node tests its own hook, and a required one that fails stops a failover until a person forces it")
+        func requiredHook() async throws {
+            let hook = try RecordingHook()
+            let servers = try await Site.forFailover(nodeFlags: hook.flags + ["--failover-hook-required", "--failover-hook-timeout", "4s"])
+            try hook.always("test", runs: #"echo "$KINGBUS_HOOK_SERVER from $PPID""#)
+            let lines = try await servers.insist("failover", "test-hook").split(separator: "\n")
+            #expect(Set(lines.filter { $0.hasPrefix("  db1 from ") }).count == servers.cluster.nodes.count, "\(lines)")
+            try hook.next("test", runs: RecordingHook.hanging)
+            let late = try await servers.cluster.tryControl(["failover", "test-hook"])
+            #expect(late.status == .code(1) && late.text.contains("the hook was ended after 4 seconds"), "\(late.text)\(late.errors)")
+
+            try hook.always("closed", runs: "echo the power is on; exit 3")
+            await servers["db1"].kill()
+            try await hook.wait(for: "closed", count: 2)
+            try await servers.waitForAlert("no_primary", "exit code 3: the power is on")
+            #expect(try await servers["db2"].value("SELECT @@read_only") == "1")
+            try await servers.insist("failover", "--to", "db2", "--force")
+            #expect(try await hook.wait(for: "promoted").to == "db2")
+        }
+
         private static func writeErrantRow(at name: String, _ servers: Site) async throws {
             try await servers[name].execute(
                 """

@@ -30,7 +30,8 @@ final class RecordingHook: Sendable {
             #!/bin/sh
             cd '\(folder.path)' || exit 9
             commands=$(cat "$1" 2>/dev/null); rm -f "$1"
-            env | grep ^KINGBUS_ >>calls
+            commands=${commands:-$(cat "each-$1" 2>/dev/null)}
+            env | grep ^KINGBUS_ | grep -v ^KINGBUS_HOOK_ >>calls
             cat >>calls
             eval "$commands"
 
@@ -40,6 +41,9 @@ final class RecordingHook: Sendable {
 
     /// Lets the next call for an event run these commands of the shell.
     func next(_ event: String, runs commands: String) throws { _ = try folder.write(commands, to: event) }
+
+    /// Lets all further calls for an event run these commands of the shell.
+    func always(_ event: String, runs commands: String) throws { _ = try folder.write(commands, to: "each-\(event)") }
 
     /// - Throws: if the hook has got a variable of the node.
     func calls(_ event: String) throws -> [Call] {

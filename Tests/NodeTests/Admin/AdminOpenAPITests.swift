@@ -28,7 +28,7 @@ import Testing
                     "get /v1/replicas", "get /v1/retention", "get /v1/segments", "get /v1/servers", "get /v1/servers/{name}/primary",
                     "get /v1/servers/{name}/replica", "get /v1/status", "get /v1/upstream", "get /v1/users", "post /v1/consumers",
                     "post /v1/failover", "post /v1/leader/transfer", "post /v1/members", "post /v1/members/{name}/promote",
-                    "post /v1/purge",
+                    "post /v1/purge", "post /v1/failover/hook",
                     "get /v1/archive", "put /v1/archive", "delete /v1/archive", "post /v1/archive/resume", "post /v1/archive/purge",
                     "post /v1/archive/verify", "post /v1/archive/accept",
                     "post /v1/servers", "post /v1/servers/{name}/rejoin", "post /v1/servers/{name}/trim", "post /v1/upstream/skip",

@@ -104,6 +104,8 @@ import Testing
         ["--leader-priority", "101"],
         ["--failover-hook", "/nonexistent"],
         ["--failover-hook", "/bin"],
+        ["--failover-hook-timeout", "0s"], ["--failover-hook-timeout", "6m"], ["--failover-hook-timeout", "x"],
+        ["--failover-hook-required"],
         ["--mysql-listen", "0.0.0.0:3307", "--replica-user", "repl"],
     ])
     func `the error for a wrong value names its option`(arguments: [String]) {

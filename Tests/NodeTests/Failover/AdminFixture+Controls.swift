@@ -23,5 +23,7 @@ extension AdminFixture: ControlsBackend {
         return AdminSamples.maintenance
     }
 
+    func testHook(_ request: HookTestRequest) -> HookTestAnswer { HookTestAnswer(node: "n1", timeoutSeconds: 10, required: false) }
+
     func historyAnswer() -> HistoryAnswer { AdminSamples.history }
 }

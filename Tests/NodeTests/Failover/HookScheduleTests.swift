@@ -12,11 +12,13 @@ import Testing
     /// A leader and its log.
     private struct Leader {
         var settings = ServerSamples.settings()
+        let hook: FailoverHook
         var schedule: HookSchedule
         var now = NIODeadline.uptimeNanoseconds(0)
 
-        init(hasHook: Bool = true, level: FeatureLevel = .five) {
-            schedule = HookSchedule(hasHook: hasHook)
+        init(hasHook: Bool = true, isRequired: Bool = false, level: FeatureLevel = .five) {
+            hook = FailoverHook(path: "hook", timeoutSeconds: 10, isRequired: isRequired)
+            schedule = HookSchedule(for: hasHook ? hook : nil)
             settings.featureLevel = level
             _ = view()
         }
@@ -53,7 +55,7 @@ import Testing
 
         /// Another node leads.
         mutating func change() {
-            schedule = HookSchedule(hasHook: true)
+            schedule = HookSchedule(for: hook)
             record()
         }
 
@@ -98,11 +100,12 @@ import Testing
         leader.choose()
         leader.change()
         #expect(leader.next() == .wait(for: "the hook closed"))
+        let silence = level == .five ? ", for at least 3 s" : ""
         #expect(
             leader.schedule.wanted.map(\.input) == [
-                #"{"cause":"silence","epoch":2,"event":"closed","from":"db1","from_address":"db1:3306","#
-                    + #""message":"db1 is closed: it no longer answers","planned":false,"server":"db1","server_address":"db1:3306","#
-                    + #""to":null,"to_address":null}"# + "\n"
+                #"{"cause":"silence","cluster":null,"epoch":2,"event":"closed","from":"db1","from_address":"db1:3306","#
+                    + #""message":"db1 is closed: it no longer answers\#(silence)","planned":false,"server":"db1","#
+                    + #""server_address":"db1:3306","to":null,"to_address":null}"# + "\n"
             ])
         try leader.end("closed", failure: "was ended after 10 seconds")
         #expect(leader.next() == .change(.open("db2")) && leader.alerts == [])
@@ -110,6 +113,41 @@ import Testing
         #expect(leader.wanted == ["promoted"])
         try leader.end("promoted")
         #expect(leader.wanted == [])
+    }
+
+    @Test(arguments: [FeatureLevel.four, .five])
+    func `a required hook is repeated until it succeeds, also by the next leader`(_ level: FeatureLevel) throws {
+        var leader = Leader(isRequired: true, level: level)
+        leader.choose()
+        leader.schedule.waivedEpoch = 1
+        try leader.end("closed", failure: "ended with exit code 1")
+        let reason = "the hook closed to succeed (it ended with exit code 1), or for kingbus-ctl failover --to db2 --force"
+        #expect(leader.next() == .wait(for: reason) && leader.wanted == [])
+        leader.now = leader.now + HookSchedule.repeatPause
+        #expect(leader.next() == .wait(for: reason) && leader.wanted == ["closed"])
+        try leader.end("closed", failure: "ended with exit code 1")
+        leader.change()
+        #expect(leader.next() == .wait(for: "the hook closed"))
+        try leader.end("closed")
+        #expect(leader.next() == .change(.open("db2")))
+    }
+
+    @Test func `a required hook stops no change that a person has asked for or has forced`() throws {
+        var leader = Leader(isRequired: true)
+        var requested = leader
+        requested.commit { $0.closePrimary(of: 1, because: .request, at: 1) }
+        requested.commit { $0.choosePrimary("db2", of: 2, at: 1) }
+        try requested.end("closed", failure: "ended with exit code 1")
+        #expect(requested.next() == .change(.open("db2")))
+
+        leader.choose()
+        try leader.end("closed", failure: "ended with exit code 1")
+        leader.schedule.waivedEpoch = 2
+        #expect(leader.next() == .change(.open("db2")))
+        leader.record()
+        #expect(leader.settings.history.events.contains { $0.hook == .failed("ended with exit code 1") })
+        leader.change()
+        #expect(leader.next() == .change(.open("db2")))
     }
 
     @Test func `the next leader repeats only the calls that have not ended`() throws {

@@ -1,0 +1,38 @@
+/// The body of `POST /v1/failover/hook`.
+package struct HookTestRequest: RequestParameters {
+    @Field("A random number for this test. A request with the same number asks for its result, and does not run the hook again.")
+    package var id: WholeNumber
+
+    package init() {}
+
+    package init(id: UInt64) { self.id = WholeNumber(id) }
+}
+
+/// The answer to `POST /v1/failover/hook`.
+package struct HookTestAnswer: APIObject {
+    @Field("The node that answers, and runs its hook.")
+    package var node: String
+    @Field("If true, there is no result yet. Repeat the request.")
+    package var running: Bool
+    @Field("Why the hook has failed, or that the node has none. Otherwise null.")
+    package var failure: String?
+    @Field("The last lines that the hook has printed.")
+    package var output: [String]
+    @Field("The node's --failover-hook-timeout. Null if it has no hook.")
+    package var timeoutSeconds: UInt64?
+    @Field("Whether the node has --failover-hook-required.")
+    package var required: Bool
+
+    package init() {}
+
+    package init(
+        node: String, running: Bool = false, failure: String? = nil, output: [String] = [], timeoutSeconds: UInt64?, required: Bool
+    ) {
+        self.node = node
+        self.running = running
+        self.failure = failure
+        self.output = output
+        self.timeoutSeconds = timeoutSeconds
+        self.required = required
+    }
+}

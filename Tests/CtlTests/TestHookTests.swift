@@ -1,0 +1,19 @@
+import ClusterAPI
+import Testing
+
+@testable import kingbus_ctl
+
+/// What `failover test-hook` concludes from the nodes' answers.
+@Suite struct TestHookTests {
+    @Test func `members that were not tested, and options that differ, are reported`() {
+        let answers = [
+            HookTestAnswer(node: "n1", timeoutSeconds: 10, required: true), HookTestAnswer(node: "n2", timeoutSeconds: 30, required: false),
+        ]
+        #expect(TestHookCommand.warnings(about: [answers[0]], members: ["n1"]) == [])
+        #expect(
+            TestHookCommand.warnings(about: answers, members: ["n1", "n2", "n3"]) == [
+                "n3 was not tested; it must run, and --admin must name it", "the nodes differ in --failover-hook-timeout",
+                "only some nodes have --failover-hook-required",
+            ])
+    }
+}
