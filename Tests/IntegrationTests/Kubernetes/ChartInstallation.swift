@@ -39,7 +39,10 @@ final class ChartInstallation {
             GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account.name);
             CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT)
             """)
-        values = ["upstream={mysql://\(account.name)@\(network.outside.address):\(primary.port)}", "options.min-free=1MiB"]
+        // There is no API server for the updater.
+        values = [
+            "upstream={mysql://\(account.name)@\(network.outside.address):\(primary.port)}", "options.min-free=1MiB", "manualUpdates=true",
+        ]
         let chart = try await RenderedChart(values)
         kubernetes = try ImitatedKubernetes(network, chart)
         files = try TemporaryFolder("secrets")

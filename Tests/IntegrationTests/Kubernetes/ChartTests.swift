@@ -23,7 +23,10 @@ extension IntegrationTests {
             arguments: [
                 ("replicas=0", "replicas"), ("replicas=10", "replicas"), ("replica=3", "replica"), ("user=0", "user"),
                 ("upstream={mysql://repl:secret@db1}", "upstream"), ("options.data-dir=/tmp", "the chart sets it"),
-                ("options.force-new-cluster=true", "a cluster of each pod"),
+                ("options.force-new-cluster=true", "a cluster of each pod"), ("primary.enabled=true", "cluster.servers"),
+                ("primary.enabled=true,cluster.servers.db1=mysql://kingbus@db1", "full name"), ("hook=a,hookConfigMap=b", "only one"),
+                ("options.failover-hook-required=true", "hookRequired"), ("hookRequired=true", "needs a hook"),
+                ("cluster.nodes={kb1}", "the chart sets it"), ("cluster.servers.db1=mysql://kingbus:secret@db1", "servers"),
             ])
         func refusal(value: String, reason: String) async {
             let error = await #expect(throws: CommandFailed.self) { _ = try await RenderedChart([value]) }
@@ -54,6 +57,23 @@ extension IntegrationTests {
             let outside = try await RenderedChart(["mysqlAdvertise=$(POD_NAME).example.com:3307"])["StatefulSet"]
             let arguments = outside.list("spec.template.spec.containers")[0].list("args").map { $0.string ?? "" }
             #expect(arguments.contains("--mysql-advertise=$(POD_NAME).example.com:3307"))
+        }
+
+        @Test("all pods beside the nodes have limits and the user's annotations, and only the nodes have the user's account")
+        func helpers() async throws {
+            let chart = try await RenderedChart([
+                "enabled=true", "helpers.podAnnotations.mesh=none", "serviceAccount.name=archiver", "podLabels.team=shop",
+                "primary.enabled=true", "cluster.servers.db1=mysql://kingbus@db1.example.com",
+            ])
+            let pods = (chart.all("Job") + chart.all("Deployment")).map { $0.at("spec.template") }
+            #expect(pods.count == 4)
+            for pod in pods {
+                #expect(pod.list("spec.containers")[0].texts("resources.limits").keys.sorted() == ["cpu", "memory"])
+                #expect(pod.text("metadata.annotations.mesh") == "none" && pod.text("spec.serviceAccountName") != "archiver")
+            }
+            let nodes = chart["StatefulSet"].at("spec")
+            #expect(nodes.text("template.spec.serviceAccountName") == "archiver" && nodes.text("template.metadata.labels.team") == "shop")
+            #expect(nodes.text("selector.matchLabels.team").isEmpty && nodes.text("updateStrategy.type") == "OnDelete")
         }
 
         @Test("nodes mount the claim for an archive")

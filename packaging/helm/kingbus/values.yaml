@@ -27,7 +27,40 @@ tlsSecretName: ""
 #   log-format: json
 options: {}
 
-# The volume of each node. Without retention, the log grows until the volume is full. Kubernetes refuses later changes of these values.
+# The cluster's file of docs/install.md, without nodes, token-file and tls-ca. A Job applies it after each install and upgrade. The files
+# that it names are keys of the Secret. With prune, the Job also removes the servers and users that are missing in its lists.
+cluster: {}
+prune: false
+
+# A Service that leads to the primary among cluster.servers, through HAProxy 2.6 or newer.
+primary:
+  enabled: false
+  image: haproxy:3.0
+  replicas: 2
+  # For each pod.
+  maxConnections: 4000
+  # The default is as for helpers.
+  resources: {}
+  service:
+    type: ClusterIP
+    annotations: {}
+
+# The failover hook: the text of a script, or your ConfigMap with the key hook. hookRequired sets --failover-hook-required.
+hook: ""
+hookConfigMap: ""
+hookRequired: false
+
+# The account of the nodes, for example with a role for S3. automount gives a hook the token for the API of Kubernetes.
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+  automount: false
+
+# If true, there is no updater and no Role. After an upgrade, you then delete the pods yourself.
+manualUpdates: false
+
+# The volume of each node. Without retention, the log grows until the volume is full. The manual has the steps to enlarge it.
 storage:
   size: 100Gi
   className: ""
@@ -42,15 +75,44 @@ resources:
 
 # required: never two nodes on one machine. preferred: only if there are too few machines.
 antiAffinity: required
+
+# For all pods. commonLabels are also on all other objects.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+commonLabels: {}
+
+# For the pods of the nodes, in the formats of Kubernetes.
 podAnnotations: {}
+podLabels: {}
+nodeAffinity: {}
+topologySpreadConstraints: []
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
+extraContainers: []
+
+# For the pods of the Jobs, the updater and HAProxy. By default each requests 50m and 64Mi, and is limited to one core and 256Mi.
+helpers:
+  resources: {}
+  podAnnotations: {}
+  podLabels: {}
+
+# For the Prometheus Operator. It needs readToken.
+podMonitor:
+  enabled: false
+  labels: {}
 
 # The Service for replicas.
 service:
   type: ClusterIP
   annotations: {}
+
+# If true, the Service for the HTTP API also answers without a majority. But then it also leads to pods that are down.
+adminService:
+  publishNotReadyAddresses: false
 
 # The address of each node for MySQL servers outside Kubernetes, such as $(POD_NAME).kingbus.example.com:3307. You must lead each such name to
 # its pod. The default is the name of the pod, which only works inside Kubernetes.

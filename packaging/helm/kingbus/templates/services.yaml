@@ -42,6 +42,9 @@ metadata:
   labels:
     {{- include "kingbus.labels" . | nindent 4 }}
 spec:
+  {{- if (.Values.adminService).publishNotReadyAddresses }}
+  publishNotReadyAddresses: true
+  {{- end }}
   selector:
     {{- include "kingbus.selector" . | nindent 4 }}
   ports:

@@ -14,19 +14,23 @@ spec:
   backoffLimit: 2
   activeDeadlineSeconds: 240
   template:
-    metadata:
-      labels:
-        {{- include "kingbus.release" . | nindent 8 }}
-        app.kubernetes.io/component: shrink
+    {{- include "kingbus.helperMetadata" (list . "shrink" "") | nindent 4 }}
     spec:
       {{- include "kingbus.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
       restartPolicy: Never
       containers:
         - name: shrink
-          {{- include "kingbus.container" . | nindent 10 }}
+          {{- include "kingbus.ctlContainer" . | nindent 10 }}
           command: [sh, -euc]
           args:
             - |
+              {{- if not .Values.manualUpdates }}
+              if ! { command -v curl && command -v jq; } >/dev/null; then
+                echo "The updater needs an image with curl and jq. Set image.tag to 0.6.0 or newer, or manualUpdates=true." >&2
+                exit 1
+              fi
+              {{- end }}
               if ! members=$(kingbus-ctl members list --output json); then
                 # An upgrade that stops no pod may be the one that repairs the cluster. getent has the same exit code for a missing name
                 # and for a failed lookup, so a name that always exists must be found before and afterwards.
@@ -43,12 +47,6 @@ spec:
               for member in $(echo "$members" | grep -oE '"{{ $name }}-[0-9]+"' | tr -d '"' | sort -urV); do
                 [ "${member##*-}" -lt {{ int .Values.replicas }} ] || kingbus-ctl members remove "$member" --yes
               done
-          env:
-            - {name: KINGBUS_ADMIN, value: {{ include "kingbus.adminURLs" (list . .Values.replicas) | quote }}}
-            - {name: KINGBUS_TOKEN_FILE, value: /run/kingbus/secrets/token}
-            - {name: KINGBUS_CA, value: /run/kingbus/tls/ca.crt}
-          resources:
-            requests: {cpu: 50m, memory: 64Mi}
           volumeMounts:
             {{- include "kingbus.secretMounts" . | nindent 12 }}
       volumes:

@@ -1,4 +1,5 @@
 {{- $name := include "kingbus.name" . -}}
+{{- $hasHook := or .Values.hook .Values.hookConfigMap -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,12 +11,9 @@ spec:
   serviceName: {{ $name }}-peers
   # No node is ready before a majority runs, so a pod must not wait for the one before it.
   podManagementPolicy: Parallel
+  # A rolling update would stop the last pod even if another one is down, and ignores the disruption budget. See updater.yaml.
   updateStrategy:
-    type: RollingUpdate
-    rollingUpdate:
-      partition: 0
-  # A restarted node gets this time to catch up before the next one stops.
-  minReadySeconds: 10
+    type: OnDelete
   selector:
     matchLabels:
       {{- include "kingbus.selector" . | nindent 6 }}
@@ -23,7 +21,8 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "kingbus.selector" . | nindent 8 }}
+        {{- $labels := include "kingbus.selector" . | fromYaml }}
+        {{- merge $labels (.Values.podLabels | default dict) (.Values.commonLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         checksum/options: {{ print (include "kingbus.options" .) (toYaml .Values.options) | sha256sum | quote }}
         {{- with .Values.podAnnotations }}
@@ -31,9 +30,21 @@ spec:
         {{- end }}
     spec:
       {{- include "kingbus.pod" . | nindent 6 }}
+      {{- with include "kingbus.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default false }}
       # A stopping node transfers leadership, and gives replicas time to receive the rest.
       terminationGracePeriodSeconds: 45
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity:
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
         podAntiAffinity:
           {{- $selector := dict "matchLabels" (include "kingbus.selector" . | fromYaml) }}
           {{- $machine := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
@@ -46,6 +57,10 @@ spec:
           {{- end }}
           preferredDuringSchedulingIgnoredDuringExecution:
             {{- toYaml $preferred | nindent 12 }}
+      {{- with .Values.initContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: kingbus
           {{- include "kingbus.container" . | nindent 10 }}
@@ -59,6 +74,12 @@ spec:
             - --peer-advertise=$(POD_NAME).{{ include "kingbus.podDomain" . }}:7707
             - --mysql-advertise={{ .Values.mysqlAdvertise | default (printf "$(POD_NAME).%s:3307" (include "kingbus.podDomain" .)) }}
             - --admin-advertise=$(POD_NAME).{{ include "kingbus.podDomain" . }}:8707
+            {{- if $hasHook }}
+            - --failover-hook=/run/kingbus/hook/hook
+            {{- end }}
+            {{- if .Values.hookRequired }}
+            - --failover-hook-required
+            {{- end }}
           # It answers from the start on, also while the node opens a large log or has no leader.
           livenessProbe:
             httpGet: {path: /healthz, port: admin, scheme: HTTPS}
@@ -79,6 +100,13 @@ spec:
             # With this, kingbus-ctl finds /etc/kingbus/ctl.yaml.
             - {name: XDG_CONFIG_HOME, value: /etc}
             - {name: MALLOC_ARENA_MAX, value: "2"}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: mysql, containerPort: 3307}
             - {name: peer, containerPort: 7707}
@@ -93,6 +121,15 @@ spec:
             - {name: archive, mountPath: /mnt/archive}
             {{- end }}
             {{- include "kingbus.secretMounts" . | nindent 12 }}
+            {{- if $hasHook }}
+            - {name: hook, mountPath: /run/kingbus/hook, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: options
           configMap:
@@ -105,6 +142,15 @@ spec:
             claimName: {{ quote . }}
         {{- end }}
         {{- include "kingbus.secretVolumes" . | nindent 8 }}
+        {{- if $hasHook }}
+        - name: hook
+          configMap:
+            name: {{ .Values.hookConfigMap | default (print $name "-hook") | quote }}
+            defaultMode: 365 # 0555
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   # Kubernetes keeps these volumes when the cluster shrinks or is uninstalled.
   volumeClaimTemplates:
     - metadata:

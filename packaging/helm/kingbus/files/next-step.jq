@@ -1,0 +1,39 @@
+# Decides the next step of an update. The input is a list of the StatefulSet, its pods, and the cluster's members ({} if it cannot be asked).
+# The output is "done", "wait for REASON", "evict POD UID", or lines of "delete POD UID".
+
+. as [$set, {items: $items}, {members: $members}]
+
+# Without a leader there is no majority that a node could be needed for.
+| ($members // [] | map(select(.role != "learner")) | if any(.role == "leader" and .reachable) then . else [] end) as $voters
+
+| [
+    range($set.spec.replicas) | "\($set.metadata.name)-\(.)" as $name
+    | ($items | map(select(.metadata.name == $name)) | first)
+    | {
+        name: $name,
+        uid: .metadata.uid,
+        exists: (. != null and .metadata.deletionTimestamp == null),
+        isOld: (.metadata.labels["controller-revision-hash"] != $set.status.updateRevision),
+        isReady: any(.status.conditions[]?; .type == "Ready" and .status == "True"),
+        isStopped: any(.status.containerStatuses[]?; .state.running == null),
+        leads: any($voters[]; .name == $name and .role == "leader")
+      }
+    # A node can be a part of the majority while its pod is not ready.
+    | .works = (.exists and (.isStopped | not) and (.isReady or any($voters[]; .name == $name and .reachable)))
+  ] as $pods
+
+| ($pods | map(select(.exists and .isOld))) as $old
+| ($old | map(select(.works | not))) as $broken
+| ($pods | map(select(.exists and .isStopped and (.isOld | not)).name)) as $unstarted
+# Kubernetes may still take a pod for ready whose machine is off.
+| ([($pods[] | select(.works | not)), ($voters[] | select(.reachable | not)) | .name] | unique) as $missing
+
+| if $set.status.observedGeneration != $set.metadata.generation then "wait for Kubernetes to read the StatefulSet"
+  elif $old == [] and $missing == [] then "done"
+  # The new template may be the cause. An old pod that is away for a moment must be able to come back as it was.
+  elif $unstarted != [] then "wait for \($unstarted | join(", ")) to start"
+  elif $broken != [] then $broken[] | "delete \(.name) \(.uid)"
+  elif $missing != [] then "wait for \($missing | join(", ")) to work"
+  # The leader is the last one, so that it changes only once. An eviction also counts the pods that a drain stops at the same moment.
+  else $old | reverse | sort_by(.isReady, .leads) | first | "\(if .isReady then "evict" else "delete" end) \(.name) \(.uid)"
+  end
