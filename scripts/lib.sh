@@ -1,4 +1,4 @@
-# The functions that several scripts use: messages, waiting, and ports. A script sources this file.
+# The functions that several scripts use: messages, waiting, programs, and ports. A script sources this file.
 # shellcheck shell=bash
 
 # Messages
@@ -47,6 +47,24 @@ wait_for_process() {
         sleep 0.1
     done
 }
+
+# Programs
+
+# conda_programs NAME PACKAGE…: installs packages of conda-forge once, and prints the folder of their programs. Ends with 72 without micromamba.
+conda_programs() (
+    prefix=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}/$1
+    mkdir -p "$prefix" && exec 9>"$prefix/lock" && flock 9 || exit
+    if [ ! -e "$prefix/complete" ]; then
+        command -v micromamba >/dev/null || fail "$1 comes from conda-forge. Install micromamba, and put it into PATH" 72
+        rm -rf "$prefix/conda"
+        if ! micromamba create --yes --prefix "$prefix/conda" --channel conda-forge "${@:2}" >"$prefix/log" 2>&1; then
+            tail -n 5 "$prefix/log" >&2
+            fail "micromamba could not install ${*:2} (see $prefix/log)"
+        fi
+        touch "$prefix/complete"
+    fi
+    echo "$prefix/conda/bin"
+)
 
 # Ports
 
