@@ -41,7 +41,8 @@ extension IntegrationTests {
                     """
                     {"metadata": {"name": "k-\(number)", "uid": "UID", "labels": {"controller-revision-hash": "\(words.prefix(3))"}\(deletion)},
                      "status": {"conditions": [{"type": "Ready", "status": "\(words.contains("ready") ? "True" : "False")"}],
-                                "containerStatuses": [{"state": {"\(words.contains("crashes") ? "waiting" : "running")": {}}}]}}
+                                "containerStatuses": [{"name": "sidecar", "state": {"waiting": {}}},
+                                  {"name": "kingbus", "state": {"\(words.contains("crashes") ? "waiting" : "running")": {}}}]}}
                     """)
             }
             let answers = """

@@ -15,7 +15,7 @@
         exists: (. != null and .metadata.deletionTimestamp == null),
         isOld: (.metadata.labels["controller-revision-hash"] != $set.status.updateRevision),
         isReady: any(.status.conditions[]?; .type == "Ready" and .status == "True"),
-        isStopped: any(.status.containerStatuses[]?; .state.running == null),
+        isStopped: any(.status.containerStatuses[]?; .name == "kingbus" and .state.running == null),
         leads: any($voters[]; .name == $name and .role == "leader")
       }
     # A node can be a part of the majority while its pod is not ready.
@@ -32,6 +32,8 @@
   elif $old == [] and $missing == [] then "done"
   # The new template may be the cause. An old pod that is away for a moment must be able to come back as it was.
   elif $unstarted != [] then "wait for \($unstarted | join(", ")) to start"
+  # If the cluster cannot be asked, pods that are not ready may still be its majority.
+  elif $broken != [] and $members == null then $broken | sort_by(.isStopped | not) | first | "delete \(.name) \(.uid)"
   elif $broken != [] then $broken[] | "delete \(.name) \(.uid)"
   elif $missing != [] then "wait for \($missing | join(", ")) to work"
   # The leader is the last one, so that it changes only once. An eviction also counts the pods that a drain stops at the same moment.
