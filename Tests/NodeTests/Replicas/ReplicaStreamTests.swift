@@ -260,7 +260,9 @@ import Testing
         try fixture.append([format], startSet: SourceFile.set("1"))
         let second = file.transaction(2)
         try fixture.append(second)
-        #expect(try Array(events(stream(file: "b.000001", 4)).dropFirst(3)) == second.map(\.bytes))
+        #expect(throws: DumpFailure.self, "a replica") { try self.events(self.stream(file: "b.000001", 4)) }
+        let tool = request(.position(UpstreamPosition(file: Array("b.000001".utf8), offset: 4)), wantsHeartbeatV2: false)
+        #expect(try Array(events(stream(tool)).dropFirst(3)) == second.map(\.bytes))
         // canal needs a row of SHOW BINLOG EVENTS, which names the first file with this beginning.
         #expect(BinlogFiles(fixture.log).files(in: fixture.log.catalog.segments(), fixture.committed.snapshot).map(\.start) == [4])
         #expect(try events(try stream(file: "b.000001", second[0].position)).count == 6)
