@@ -59,6 +59,10 @@ import Testing
             (subject.replica.facts.serverUUID, subject.databases) = (uuid, ["blog"])
             subject.replica.facts.executed = (try? GTIDSet(parsing: "\(uuid):1-9")) ?? GTIDSet()
         },
+        Case(title: "a delayed replica", code: "server_settings") { subject, _ in
+            subject.replica.facts.channels = channel(from: "u-db1")
+            subject.replica.facts.channels[0].delaySeconds = 15
+        },
         Case(title: "the primary's server_id", code: "server_settings") { subject, _ in subject.replica.facts.serverID = 1 },
         Case(title: "no GTIDs", code: "server_settings") { subject, _ in subject.replica.facts.variables["gtid_mode"] = "OFF" },
         Case(title: "a filter in my.cnf", code: "server_settings") { subject, _ in subject.replica.waitingFilters = ["replicate_do_db": "a"]

@@ -54,7 +54,8 @@ adoption_part() {
     run desk docs/failover.md Leave 1
     run_lines desk 'kingbus-ctl -c blog leave'
     for server in "${nodes[@]}"; do inline "$server" docs/install.md "sudo apt remove kingbus"; done
-    check_as_before
+    # The successor was last started with this option, in the middle of its copy.
+    check_as_before --ignore-matching-lines='^skip_.*_start'
     for server in db1 db2 db3; do
         on "$server" systemctl restart mysql
         wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
@@ -137,12 +138,13 @@ check_adopted() {
     run_lines desk 'kingbus-ctl -c shop servers list'
 }
 
+# check_as_before [OPTION OF diff…]
 check_as_before() {
     local server
     goes_on
     for server in db1 db2 db3; do
         has_all "$server"
-        settings_of "$server" | diff "$folder/$server.before" - || fail "$server is not as before"
+        settings_of "$server" | diff "$@" "$folder/$server.before" - || fail "$server is not as before"
     done
     note "The variables, saved settings, plugins and replication of each server are as before."
 }

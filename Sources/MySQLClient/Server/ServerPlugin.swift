@@ -27,6 +27,12 @@ package struct ServerPlugin: Hashable, Sendable {
 }
 
 extension ObservedServer {
+    /// An address without a server. It is in the saved `clone_valid_donor_list` from before a copy until the server is registered with it.
+    package static let copyMarker: String = "kingbus-copy.invalid:1"
+
+    /// Whether `servers add --clone` has begun there, and has not ended. It may have its GTIDs, and no tables.
+    package var hasUnfinishedCopy: Bool { persisted?["clone_valid_donor_list"]?.hasSuffix(Self.copyMarker) == true }
+
     /// Wraps statements that `super_read_only` refuses. `read_only` stays on in the meantime, so ordinary clients still cannot write.
     package func despiteReadOnly(_ statements: [String]) -> [String] {
         guard isSuperReadOnly, !statements.isEmpty else { return statements }

@@ -74,7 +74,9 @@ extension FailoverDecision {
         }
         // After a restore of the cluster, replicas have transactions of the primary that the log has yet to get again.
         if let primary = view.settings.openPrimary.flatMap({ self.facts[$0.name] }),
-            case let errant = facts.executed.subtracting(view.log).subtracting(primary.executed), !errant.isEmpty
+            case let errant = facts.executed.subtracting(view.log).subtracting(primary.executed), !errant.isEmpty,
+            // One that reads from the primary itself can be ahead of the primary's last answer.
+            facts.channel?.sourceUUID != primary.serverUUID || errant != errant.committed(at: primary.serverUUID)
         {
             // FLUSH PRIVILEGES, for example, gets a GTID in spite of super_read_only.
             return prove(errant, at: server, unprovedReason: "somebody has written to this replica") ?? giveAway(errant, of: server)

@@ -438,6 +438,7 @@ extension RegisteredServer {
         guard facts.serverUUID == serverUUID else {
             return "it has the server_uuid \(facts.serverUUID), and was registered with \(serverUUID)"
         }
+        if facts.hasUnfinishedCopy { return "a copy of the data to it has not ended" }
         return facts.isGroupMember ? "it is a member of Group Replication" : nil
     }
 }

@@ -62,6 +62,10 @@ struct FailoverMemory: Sendable {
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
         forgetOutdatedEvidence(view.settings)
+        // A replica may get a new copy of the data during its maintenance. It is examined again afterwards.
+        for server in view.settings.servers where server.standing == .member && view.maintenance(of: server.name) != nil {
+            evidence[server.name] = nil
+        }
         let answering = Set(view.facts.keys)
         view.facts = view.facts.filter { name, _ in answers[name].map { $0.askedAt > max(beganAt, changedAt[name] ?? beganAt) } ?? false }
         // While a task runs, the holder is its own session.

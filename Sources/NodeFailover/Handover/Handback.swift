@@ -97,6 +97,11 @@ package struct Handback: Sendable {
             if variable.persisted == nil, own != model, option != (variable.isOption ? variable.value : nil) {
                 variable.persisted = variable.value
             }
+            // MySQL forgets that a value is from my.cnf when somebody sets it.
+            let mayBeOption = own?.variables[name].map { $0.value == "ON" && $0.persisted == nil } ?? false
+            if name.hasSuffix("read_only"), own != model, isPrimary ? mayBeOption : variable.value == "ON" {
+                variable.persisted = isPrimary ? "OFF" : "ON"
+            }
             wanted[name] = variable
         }
         // The option super_read_only also switches read_only on.

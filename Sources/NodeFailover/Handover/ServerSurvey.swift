@@ -86,7 +86,8 @@ package struct ServerSurvey: Sendable {
     package func formerSettings(like model: FormerSettings) -> FormerSettings {
         var former = model
         former.serverUUID = facts.serverUUID
-        for (name, variable) in model.variables where variable.isOption && !options.contains(facts.name(of: name)) {
+        for (name, variable) in model.variables where !options.contains(facts.name(of: name)) {
+            guard variable.isOption || name.hasSuffix("read_only") && variable.value == "ON" else { continue }
             // Its own my.cnf may lack the line, and it would start writable.
             former.variables[name] = .init(value: variable.value, persisted: variable.value)
         }

@@ -59,11 +59,14 @@ package struct Takeover: Sendable {
         return facts
     }
 
-    /// What `leave` will not bring back.
+    /// What may keep the replica from the nodes, and what `leave` will not bring back.
     package var warnings: [String] {
         guard role == .replica, movesReplication, let channel = survey.facts.channel, survey.channel?.user != ClusterSettings.serverUser
         else { return [] }
         return (channel.usesGTIDs ? [] : ["it will replicate by GTIDs instead of positions, also after leave"])
+            + (channel.usesTLS && channel.hasTLSOptions
+                ? ["it keeps its options for TLS; a SOURCE_SSL_CA must also have the nodes' CA"] : [])
+            + (channel.isApplying ? [] : ["its replication is stopped, and will be started"])
             + (survey.replica.sources.isEmpty ? [] : ["its list of sources is replaced, and leave does not bring it back"])
     }
 

@@ -53,7 +53,10 @@ extension ServersAPI: HandoverBackend {
         }
         try await check(survey, as: takeover.expected, admission, isCopy: role == .copy)
         answer.needsPreparation = (try? admission.check(survey.facts, settings, log: survey.facts.executed, serverIDs: serverIDs)) == nil
-        if role == .primary, admission.known == nil { answer.warnings = warnings(settings) }
+        if role == .primary, admission.known == nil {
+            try checkBinlogs(of: survey.facts)
+            answer.warnings = warnings(settings)
+        }
         guard !isDryRun else { return answer }
         try await remember(survey, admission, isCopy: role == .copy)
         admission.identify(survey.facts)
@@ -62,7 +65,9 @@ extension ServersAPI: HandoverBackend {
         }
         do throws(NodeError) { try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
-                "server_refuses", "\(error)", hint: "If it does not reach the nodes, check the network, and their --mysql-advertise.")
+                "server_refuses", "\(error)",
+                hint:
+                    "If it does not reach the nodes, check the network, and their --mysql-advertise. Its SOURCE_SSL_CA must have their CA.")
         }
         if role == .copy { try await replace(with: admission.server) }
         // A dump that began without the plugin cannot acknowledge commits.
@@ -80,7 +85,10 @@ extension ServersAPI: HandoverBackend {
         guard !known.isLeaving || !facts.isReadOnly && facts.channel == nil else { return .leaving }
         let isInMaintenance = ["", known.name].contains { failover.maintenance(of: $0, at: UnixTime.now.seconds) != nil }
         // A person may have promoted one that accepts writes.
-        return known.standing == .member && facts.isReadOnly && !isInMaintenance && primary.step == .open ? .replica : .untouched
+        let isReplica =
+            facts.isReadOnly
+            || facts.isReplicating && facts.executed.committed(at: facts.serverUUID).isSubset(of: committed.snapshot.state.executed)
+        return known.standing == .member && isReplica && !isInMaintenance && primary.step == .open ? .replica : .untouched
     }
 
     /// - Throws: 409 while a member runs an older release.
@@ -98,6 +106,15 @@ extension ServersAPI: HandoverBackend {
     }
 
     // MARK: - Checks
+
+    /// After a restart, a primary is opened only when the log has all its transactions.
+    private func checkBinlogs(of primary: ObservedServer) throws(AdminError) {
+        let state = committed.snapshot.state
+        guard state.epoch > 0, case let purged = primary.purged.subtracting(state.executed), !purged.isEmpty else { return }
+        throw .notAdded(
+            "lacks_transactions", "it has purged transactions that the cluster does not have: \(purged.brief)",
+            hint: "Go on without them with kingbus-ctl upstream skip, or begin with a new cluster.")
+    }
 
     /// Checks a server against the log.
     ///

@@ -26,10 +26,17 @@ extension ServerOverview {
 
     func alerts(about server: RegisteredServer) -> [AlertAnswer] {
         guard !server.isLeaving else { return [leaving(server)] }
+        guard view.facts[server.name]?.hasUnfinishedCopy != true else {
+            return [
+                AlertAnswer(
+                    code: .serverOther, message: "\(server.name) is left alone by Kingbus: a copy of the data to it has not ended",
+                    hint: "If the command no longer runs, repeat it: \(Self.clone(server))")
+            ]
+        }
         return causes(at: server).map { alert in
             var alert = alert
-            if !isPrimary(server), (alert.message + alert.hint).contains("a new copy of") {
-                alert.hint += " The command \(Self.clone(server)) makes such a copy, and does the rest."
+            if !isPrimary(server), (alert.message + alert.hint).contains("a new copy of") || alert.code == AlertCode.serverHeld.rawValue {
+                alert.hint += " The command \(Self.clone(server)) replaces its data with a copy, and does the rest."
             }
             return alert
         }

@@ -82,8 +82,10 @@ struct ApplyCommand: CtlCommand {
         for step in plan.steps {
             do throws(ClusterError) { try await step.perform() } catch {
                 var failure = error
-                failure.message = "\(step.changes[0]): \(error.message)"
-                failure.hint = [error.hint, "The changes before it are made; run the command again"].compactMap(\.self).joined(
+                failure.message = "\(step.changes[0].prefix { $0 != ":" }): \(error.message)"
+                failure.hint = [
+                    error.hint.map { $0.hasSuffix(".") ? $0 : $0 + "." }, "The changes before it are made; run the command again",
+                ].compactMap(\.self).joined(
                     separator: " ")
                 throw failure
             }

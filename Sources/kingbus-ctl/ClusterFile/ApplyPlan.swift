@@ -2,6 +2,8 @@ import Archive
 import ClusterAPI
 import Common
 import LogFormat
+import MySQLClient
+import NodeBase
 import ObjectStore
 
 /// The differences between a cluster and its file, and the requests that end them. Making it changes nothing.
@@ -149,7 +151,13 @@ struct ApplyPlan {
                 var failure = error
                 failure.message = "\(addition.name): \(error.message)"
                 if error.reason == "access_denied" {
-                    failure.hint = "run user.sql at the primary, or correct the password-file; an empty server needs servers add --clone"
+                    failure.hint =
+                        "run user.sql at the primary and wait until each replica has it, or correct the password-file; an empty server needs servers add --clone"
+                }
+                if error.reason == "server_exists", let url = present.servers.first(where: { $0.name == addition.name })?.url,
+                    url != addition.url
+                {
+                    failure.hint = "it is registered as \(url); if that is its successor, write that URL into the file"
                 }
                 // One broken server must not keep a person from changing the rest.
                 guard error.code == .failure, present.servers.contains(where: { $0.name == addition.name }) else { throw failure }
@@ -193,11 +201,14 @@ struct ApplyPlan {
                 .failure, "the primary is not clear: \(reason) writes without replicating",
                 hint: "list one primary and its replicas; add an empty server later, with servers add --clone", reason: "no_primary")
         }
-        // Transactions of other sources show another replica set, before the primary's commits depend on the cluster.
-        let sources = servers.map { Set(((try? GTIDSet(parsing: $0.plan.executedGTIDSet))?.entries ?? []).map(\.source)) }
-        if let stranger = servers.indices.first(where: { !sources[$0].isSubset(of: sources[found[0]]) }) {
+        // Find a server of another replica set, or with errant transactions, before the primary's commits depend on the cluster.
+        let executed = servers.map { (try? GTIDSet(parsing: $0.plan.executedGTIDSet)) ?? GTIDSet() }
+        for (server, own) in zip(servers, executed) {
+            // The primary has committed more since its answer.
+            let surplus = own.subtracting(executed[found[0]]).subtracting(own.committed(at: servers[found[0]].plan.serverUUID ?? ""))
+            guard !surplus.isEmpty else { continue }
             throw ClusterError(
-                .failure, "\(servers[stranger].name) has transactions of a server from which \(servers[found[0]].name) has none",
+                .failure, "\(server.name) has transactions that \(servers[found[0]].name) does not have: \(surplus.brief)",
                 hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone",
                 reason: "own_transactions")
         }

@@ -60,7 +60,8 @@ struct CloneCopy {
                 (SELECT SUM(ESTIMATE) FROM performance_schema.clone_progress), s.GTID_EXECUTED, @@GLOBAL.gtid_executed \
                 FROM performance_schema.clone_status s, \
                 performance_schema.variables_info v JOIN performance_schema.persisted_variables p USING (VARIABLE_NAME) \
-                WHERE v.VARIABLE_NAME = '\(marker)' AND s.BEGIN_TIME >= v.SET_TIME - INTERVAL 1 SECOND
+                WHERE v.VARIABLE_NAME = '\(marker)' AND p.VARIABLE_VALUE LIKE '%\(ObservedServer.copyMarker)' \
+                AND s.BEGIN_TIME >= v.SET_TIME - INTERVAL 1 SECOND
                 """)
         } catch {
             // Without the plugin, there are no such tables.
@@ -95,7 +96,10 @@ struct CloneCopy {
             missing.contains { ReplicationWords.oldName(of: $0.name) == ReplicationWords.oldName(of: plugin.name) }
         }
         statements += rivals.map { "UNINSTALL PLUGIN \($0.name)" } + missing.map(\.installation) + Requirement.readOnlyStart
-        statements += ["SET PERSIST_ONLY skip_replica_start = ON", "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address)"))"]
+        statements += [
+            "SET PERSIST_ONLY skip_replica_start = ON",
+            "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address),\(ObservedServer.copyMarker)"))",
+        ]
         let password = donor.password?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
         let clone =
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "

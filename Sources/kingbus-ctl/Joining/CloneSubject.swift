@@ -56,6 +56,11 @@ struct CloneSubject {
         if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {
             return refuse("server_settings", "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
         }
+        if let delay = facts.channel?.delaySeconds, delay > 0 {
+            return refuse(
+                "server_settings", "the copy would remove its delay of \(delay) s",
+                "stop its replication, and set SOURCE_DELAY=0 there; set the delay again after the copy")
+        }
         let privileges = [
             "CLONE_ADMIN", "SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "REPLICATION_SLAVE_ADMIN", "PROCESS", "SELECT",
         ]

@@ -52,7 +52,7 @@ struct LeaveCommand: CtlCommand {
         """
 
     private static let primaryScript = """
-        -- The first statement reports all waiting commits as done.
+        -- The first statement reports all waiting commits as done. With semisync_master.so, write master for source.
         SET GLOBAL rpl_semi_sync_source_enabled = OFF;
         SET GLOBAL read_only = OFF;
         RESET REPLICA ALL;
@@ -142,7 +142,10 @@ struct LeaveCommand: CtlCommand {
         async throws(ClusterError) -> String
     {
         guard server.standing == .member else { return "-- It may have rows that no other server has. Give it a new copy of the data.\n" }
-        do throws(ClusterError) { return try await client.leave(server.name, request).statements.map { $0 + ";\n" }.joined() } catch {
+        do throws(ClusterError) {
+            let plan = try await client.leave(server.name, request)
+            return (plan.statements.map { $0 + ";\n" } + plan.warnings.map { "-- to do: \($0.onOneLine)\n" }).joined()
+        } catch {
             guard ["server_unreachable", "not_replicating", "lacks_transactions"].contains(error.reason) else { throw error }
             return "-- General SQL: \(error.message.onOneLine)\n" + (isPrimary ? Self.primaryScript : Self.replicaScript)
         }

@@ -48,7 +48,7 @@ struct ServerClone {
             address = "\(HostPort(host: login.url.host, port: login.url.port))"
         } catch {
             var failure = ClusterError(error)
-            if case .refused = error.code {
+            if case .refused = error.code, copy.logins.count == 1 {
                 failure.hint = "a new server does not know Kingbus's user yet; name its administrator with --login"
             }
             throw failure

@@ -48,7 +48,7 @@ struct ServerJoin {
 
     /// Lets the cluster read what the primary has. If the server were registered before, all its commits would wait for as long as that takes.
     ///
-    /// It returns early if the cluster cannot read from the server. Commits do not wait then, and an alert has the reason.
+    /// - Throws: if the cluster cannot read from the server. It could never open it after a restart.
     private func readBinlogs() async throws(ClusterError) {
         let upstream = try await client.get("/v1/upstream").decoded(UpstreamAnswer.self)
         if upstream.urls.isEmpty || !upstream.started || upstream.state == .blocked {
@@ -63,7 +63,12 @@ struct ServerJoin {
                 let missing = try status.set(wanted).subtracting(try status.set(status.executedGTIDSet))
                 if missing.isEmpty, status.upstream.state == .running { break }
                 if status.executedGTIDSet != last { (last, lastAt) = (status.executedGTIDSet, .now) }
-                guard .now < lastAt + .seconds(status.upstream.state == .running ? 120 : 5) else { return }
+                guard .now < lastAt + .seconds(status.upstream.state == .running ? 120 : 15) else {
+                    throw ClusterError(
+                        .failure,
+                        "\(addition.name) is not registered, because the cluster cannot read its binlogs: \(status.upstream.reason ?? "nothing arrives")",
+                        hint: "see kingbus-ctl status")
+                }
                 if !isReported, .now > begin + .seconds(3) {
                     report("the cluster first reads the binlogs of \(addition.name); \(Wording.transactions(missing.count)) to go")
                     isReported = true

@@ -29,10 +29,11 @@ extension IntegrationTests {
             try await site.cluster.tryControl(arguments, environment: ["XDG_CONFIG_HOME": site.folder.path("config"), "MYSQL_PWD": ""])
         }
 
+        /// `skip_replica_start` shows how the server was last started, so only its saved value counts.
         private func settings(of server: MySQLServer) async throws -> [[String]] {
             try await server.query(
                 """
-                SELECT * FROM performance_schema.global_variables WHERE variable_name NOT LIKE 'gtid\\_%' ORDER BY 1;
+                SELECT * FROM performance_schema.global_variables WHERE variable_name NOT RLIKE '^gtid_|^skip_.*_start' ORDER BY 1;
                 SELECT * FROM performance_schema.persisted_variables ORDER BY 1; SELECT * FROM mysql.plugin;
                 SELECT * FROM performance_schema.replication_connection_configuration;
                 SELECT * FROM performance_schema.replication_asynchronous_connection_failover
@@ -195,6 +196,9 @@ extension IntegrationTests {
             #expect(site.folder.text("errors").contains("LOSE the transactions that only it has"))
             await replica.kill()
             try await replica.start()
+            try await site.waitFor("the alert", { try await run(site, "status") }) {
+                $0.text.contains("a copy of the data to it has not ended")
+            }
             let second = try await site.cluster.tryControl(arguments)
             #expect(second.status == .code(0) && second.errors.contains("go on with the copy"), "\(second.errors)")
             try await site.expectEqualServers()
@@ -204,6 +208,20 @@ extension IntegrationTests {
             for (server, former) in zip(site.servers, before) {
                 let now = try await settings(of: server)
                 #expect(Set(now).symmetricDifference(former) == [], "\(server.name)")
+            }
+
+            // The cluster misses a transaction, so it could not open this primary after a restart.
+            await site.cluster.kill(site.cluster.nodes.map(\.name))
+            try await site.primary.execute("INSERT INTO safe.t VALUES (8, 8); FLUSH BINARY LOGS")
+            let executed = try await site.primary.executedGTIDSet()
+            try await eventually("the purge") {
+                try await site.primary.execute("PURGE BINARY LOGS BEFORE NOW()")
+                return try await site.primary.value("SELECT GTID_SUBSET('\(executed)', @@gtid_purged)") == "1"
+            }
+            try await site.cluster.startAll()
+            let file = site.folder.path("shop.yaml")
+            try await site.waitFor("the refusal", { try await run(site, "apply", file, "--dry-run") }) {
+                $0.errors.contains("it has purged")
             }
         }
 
