@@ -74,11 +74,12 @@ groups:
           runbook: docs/monitoring.md#kingbusreplicabehind
 
       - alert: KingbusReplicaGone
-        # A node that was started again does not remember the replicas that it had. Registered servers have alerts of their own, and the
-        # primary is not meant to be connected.
+        # A node that was started again does not remember the replicas that it had. The primary is not meant to be connected, and
+        # neither is a server that was given back.
         expr: >-
           count by (job, cluster, user, server_uuid) (max_over_time(kingbus_replica_connections{server_uuid!=""}[1d]) > 0)
-          unless on (job, server_uuid) (kingbus_replica_connections > 0 or max_over_time(kingbus_server_info[1d]))
+          unless on (job, server_uuid) (kingbus_replica_connections > 0 or (max_over_time(kingbus_server_info[1d])
+          unless on (job, server_uuid) (kingbus_server_info and on (job, instance, server) kingbus_server_primary == 0)))
         for: 5m
         labels: { severity: warning }
         annotations:
