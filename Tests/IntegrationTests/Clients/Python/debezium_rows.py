@@ -23,7 +23,8 @@ class Rows(BasePythonChangeHandler):
         for record in records:
             change = json.loads(str(record.value() or "{}"))
             if change.get("after"):
-                print(*change["after"].values(), flush=True)
+                # One write for the whole line: Java logs to the same output from other threads.
+                os.write(1, (" ".join(map(str, change["after"].values())) + "\n").encode())
             if change.get("source", {}).get("snapshot") == "last":
                 self.has_snapshot.set()
 
