@@ -91,7 +91,7 @@ struct Attachment {
                 .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
                 hint: "run the command again when kingbus-ctl status shows a leader")
         }
-        // It is no replica of this cluster, so no advice may change its data or its history.
+        // It is not a replica of this cluster, so no advice may change its data or its history.
         guard
             own(of: unknown).isEmpty || replica.replicas.isEmpty || replica.facts.isReplicating
                 || replica.replicas.contains(status.upstream.serverUUID ?? "")

@@ -125,7 +125,9 @@ extension ServersCommand {
 
         /// - Returns: nil after a dry run.
         private func copy(_ join: ServerJoin) async throws(ClusterError) -> AdminClient.Answer? {
-            guard var url = try? MySQLURL(parsing: join.addition.url) else { preconditionFailure("validate() has read the URL") }
+            guard var url = try? MySQLURL(parsing: join.addition.url) else {
+                throw ClusterError(.usage, "the URL has characters that cannot be used", hint: "write mysql://user@host:port")
+            }
             // The leader would refuse these only after the copy.
             guard !name.isEmpty, name.first != ".", [name, zone ?? ""].allSatisfy(RegisteredServer.isName) else {
                 throw ClusterError(.usage, "a name and a zone must have \(RegisteredServer.nameRule)")
