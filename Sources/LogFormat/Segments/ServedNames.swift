@@ -85,12 +85,16 @@ extension LogState {
         self.file = file
     }
 
-    /// The name that consumers see of a file, if the present upstream can have such a file, and they do not see it by that name.
+    /// Whether the present upstream can have a file of this name, and consumers do not see it by that name.
+    package func isUpstreamsName(_ name: [UInt8]) -> Bool {
+        guard !ServedNames(self).areUpstreams, let base = BinlogName(name)?.base else { return false }
+        return base == BinlogName(file)?.base && base != fileNumbering?.base
+    }
+
+    /// The name that consumers see of such a file; nil if it is not one, or is from before the epoch's numbering.
     package func otherName(ofUpstreamFile name: [UInt8]) -> [UInt8]? {
+        guard isUpstreamsName(name) else { return nil }
         var names = ServedNames(self)
-        guard !names.areUpstreams, let base = BinlogName(name)?.base, base == BinlogName(file)?.base, base != fileNumbering?.base else {
-            return nil
-        }
         let other = names.name(of: name)
         return BinlogName(other)?.base == BinlogName(servedFile)?.base ? other : nil
     }

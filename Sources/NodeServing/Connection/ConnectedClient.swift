@@ -15,6 +15,8 @@ struct ConnectedClient: Sendable {
     var host = ""
     /// Whether it has sent COM_REGISTER_SLAVE.
     var isRegistered: Bool = false
+    /// Whether its login had connection attributes.
+    var hasAttributes: Bool = false
     /// The capability flags that both sides support; empty before the login.
     var capabilities: CapabilityFlags = []
 

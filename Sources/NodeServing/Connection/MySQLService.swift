@@ -29,6 +29,7 @@ package final class MySQLService: Sendable {
     let budget: ServingBudget
     let workers: DumpWorkers
     package let definitions: Definitions
+    let findBoundary: UpstreamBoundary.Search
     private let started = NIODeadline.now()
     private let handshake: Mutex<ServerHandshake.Configuration?>
     /// Waits until this node has applied everything that is committed; false if the cluster cannot be asked.
@@ -48,11 +49,13 @@ package final class MySQLService: Sendable {
     /// The longest part of a statement in the process list.
     private static let maxShownStatementBytes = 1 << 10
 
-    /// - Parameter handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
+    /// - Parameters:
+    ///   - handshake: nil if ``setHandshake(_:)`` is called before a client can connect.
+    ///   - findBoundary: nil to ask the upstream of ``definitions``.
     package init(
         handshake: ServerHandshake.Configuration?, committed: CommittedLog, catalog: SegmentCatalog, tls: NIOSSLContext, hostname: String,
         port: UInt16, logins: Logins, budget: ServingBudget, indexFiles: SegmentIndexFiles? = nil,
-        workers: DumpWorkers = DumpWorkers(), logger: Logger
+        workers: DumpWorkers = DumpWorkers(), findBoundary: UpstreamBoundary.Search? = nil, logger: Logger
     ) {
         self.handshake = Mutex(handshake)
         self.committed = committed
@@ -64,7 +67,9 @@ package final class MySQLService: Sendable {
         self.budget = budget
         self.workers = workers
         self.logger = logger
-        definitions = Definitions(logger: logger)
+        let definitions = Definitions(logger: logger)
+        self.definitions = definitions
+        self.findBoundary = findBoundary ?? { definitions.findBoundary(at: $0, completion: $1) }
         indexes = SegmentIndexCache(files: indexFiles, catalog: catalog) { error in
             logger.warning("a file of the time index cannot be changed: \(error)")
         }

@@ -50,7 +50,7 @@ extension ReplicaConnection {
             compressedSequenceAfterRequest: session.compressedSequenceAfterRequest,
             heartbeatNanoseconds: session.heartbeatPeriodNanoseconds.flatMap { $0 == 0 ? nil : $0 },
             writeTimeoutSeconds: session.writeTimeoutSeconds, replicaUUID: session.replicaUUID ?? "", bounds: client.bounds,
-            isRegistered: client.isRegistered)
+            isRegistered: client.isRegistered, hasAttributes: client.hasAttributes)
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {

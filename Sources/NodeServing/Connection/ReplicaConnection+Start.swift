@@ -22,16 +22,34 @@ extension ReplicaConnection {
         // The reader may have been at the upstream a moment ago.
         wait(for: request, on: { job in service.whenCaughtUp { _ in service.workers.readLog(job) } }, context) {
             let snapshot = service.committed.snapshot
-            guard snapshot.state.binlogEnd.isAtOrAfter(position.atUpstream) else { return }
-            let segments = service.segments.filter { $0.firstIndex <= snapshot.visibleIndex }
+            let (state, segments) = (snapshot.state, service.segments.filter { $0.firstIndex <= snapshot.visibleIndex })
             // If the archive has the position, it is checked there.
             let isArchived = segments.first.map { !position.asked.isAtOrAfter($0.start) } ?? false
-            if isArchived, service.catalog.earlierArchive(snapshot.state) != nil { return }
-            try position.check(through: snapshot.visibleIndex) { place in
-                segments.filter { ($0.startState.epoch == state.epoch) == (place == position.atUpstream) }
+            if !isArchived || service.catalog.earlierArchive(state) == nil {
+                let isSame = try position.check(in: state.epochs(of: segments), snapshot) { _, epoch in
+                    segments.filter { epoch == nil || $0.startState.epoch == epoch }
+                }
+                if isSame { return false }
             }
-        } then: { [self, request] (_: Void) in
-            findStart(of: request, context)
+            return position.isBeyondLog(state, from: segments.first { $0.startState.epoch == state.epoch })
+        } then: { [self, request] (isBeyondLog: Bool) in
+            if isBeyondLog { askUpstream(about: position, of: request, context) } else { findStart(of: request, context) }
+        }
+    }
+
+    private func askUpstream(about position: AmbiguousPosition, of request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        let outcome = Reloadable<UpstreamBoundary?>(nil)
+        let resume = suspend(context) { [self] in
+            switch outcome.value {
+            case .absent: findStart(of: request, context)
+            case .present: refuse(request, position.refusal(in: service.committed.snapshot.state), context)
+            case .unknown(let reason): refuse(request, position.unchecked(because: reason), context)
+            case nil: break
+            }
+        }
+        service.findBoundary(position.asked) { answer in
+            outcome.set(answer)
+            resume()
         }
     }
 

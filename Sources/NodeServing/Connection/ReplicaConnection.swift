@@ -277,6 +277,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
                     metadata: ["user": "\(handshake.user)", "address": "\(client.address)"])
             }
             client.capabilities = handshake.capabilities
+            client.hasAttributes = !handshake.attributes.isEmpty
             takesSeveralStatements = handshake.capabilities.contains(.multiStatements)
             parser.maxPayloadBytes = .max
             parser.maxKeptBytes = Self.maxCommandBytes

@@ -17,7 +17,7 @@ struct DefinitionSession {
     let source: DefinitionSource
     /// When the login began.
     let start = MonotonicTime.now
-    private let connection: MySQLConnection
+    let connection: MySQLConnection
     private let grants: Grants
 
     /// Logs in.

@@ -3,10 +3,11 @@ import Logging
 import MySQLClient
 import MySQLWire
 import NIOCore
+import NodeBase
 
 /// Passes questions about the definitions of tables to the upstream. Nothing is cached: a tool asks again after DDL, and needs the new answer.
 ///
-/// Questions wait in one queue. Each connection to the upstream has a thread, and both end when there are no more questions.
+/// Questions about its positions take the same way. All wait in one queue. Each connection to the upstream has a thread, and both end when there are no more questions.
 package final class Definitions: @unchecked Sendable {  // All variables are used inside the monitor.
     /// The time for the first attempt, with the time in the queue and the login.
     static let answerTimeout = TimeAmount.seconds(10)
@@ -55,9 +56,16 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     }
 
     private struct Job {
+        enum Kind {
+            case definition
+            /// A person checks the login and the privileges. That needs a new session, even during a pause.
+            case check
+            /// It begins a dump, after which the session cannot be used.
+            case position
+        }
+
         let deadline: MonotonicTime
-        /// Whether a person checks the login and the privileges. That needs a new session, even during a pause.
-        var isCheck = false
+        var kind: Kind = .definition
         /// Gets a session, whether that is new, and the deadline. Returns false if the job must be repeated with a new session.
         var run: @Sendable (DefinitionSession, Bool, MonotonicTime) throws(ClientError) -> Bool
         /// Gets the reason if there is no answer.
@@ -118,11 +126,22 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         submit(job)
     }
 
+    /// An ``UpstreamBoundary/Search`` with one attempt.
+    func findBoundary(at position: UpstreamPosition, completion: @escaping @Sendable (UpstreamBoundary) -> Void) {
+        let job = Job(deadline: Self.deadline(in: Self.answerTimeout), kind: .position) { (session, _, _) throws(ClientError) in
+            completion(try UpstreamBoundary(at: position, on: session.connection))
+            return true
+        } fail: { failure in
+            completion(.unknown(reason: failure.reason))
+        }
+        submit(job)
+    }
+
     /// Checks the privileges of the upstream's user, for at most ``checkTime``. Returns a warning for a person; nil if nothing is missing.
     package func missingGrants() async -> String? {
         let unchecked = "the privileges of the upstream's user cannot be checked"
         let (warnings, continuation) = AsyncStream.makeStream(of: Optional<String>.self)
-        let job = Job(deadline: Self.deadline(in: Self.answerTimeout), isCheck: true) { session, _, _ in
+        let job = Job(deadline: Self.deadline(in: Self.answerTimeout), kind: .check) { session, _, _ in
             continuation.yield(session.missingGrants)
             return true
         } fail: { failure in
@@ -158,13 +177,19 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         var session: DefinitionSession?
         while let job = nextJob(orClose: &session) {
             let failure: Failure? = perform(job, in: &session)
+            // The reader gets the reason of a failure, and the list of refused readers shows it.
+            guard job.kind != .position else {
+                session = nil
+                if let failure { job.fail(failure) }
+                continue
+            }
             let reason: String? = failure?.reason
             monitor.locked {
                 guard let reason else {
                     lastFailure = nil
                     return
                 }
-                if !job.isCheck { lastFailure = (reason: reason, end: MonotonicTime.inMilliseconds(Self.failureMilliseconds)) }
+                if job.kind != .check { lastFailure = (reason: reason, end: MonotonicTime.inMilliseconds(Self.failureMilliseconds)) }
             }
             let isNew = monitor.locked {
                 defer { loggedReason = reason }
@@ -197,10 +222,10 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         guard let find = monitor.locked({ self.source }) else { return Failure("the node is starting") }
         let source: DefinitionSource
         do { source = try find() } catch { return Failure(error.reason) }
-        if let old = session, job.isCheck || old.source != source || isOutdated(old) { session = nil }
+        if let old = session, job.kind == .check || old.source != source || isOutdated(old) { session = nil }
         while true {
             let isNew = session == nil
-            if isNew, !job.isCheck, let pause = monitor.locked({ self.pause }), pause.source == source, .now < pause.end {
+            if isNew, job.kind != .check, let pause = monitor.locked({ self.pause }), pause.source == source, .now < pause.end {
                 return pause.failure
             }
             do throws(ClientError) {

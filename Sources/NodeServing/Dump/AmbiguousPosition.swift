@@ -3,39 +3,94 @@ import LogFormat
 import LogStore
 import MySQLWire
 import NodeBase
+import NodeConsensus
 
-/// A position that a reader may have taken at the present upstream, whose files have other names at a node.
+/// A position that a reader may have taken at an upstream whose files have other names at a node.
 ///
-/// The first upstream's files keep their names, so the same position may exist there. If it is between two transactions of the present
-/// upstream, the dump is refused, unless both meanings lead to the same transaction. It is never translated: it may also be from an upstream
-/// in between, or from a file that is purged.
+/// The first upstream's files keep their names, so the same position may exist there. If it is between two transactions of a later
+/// upstream, the dump is refused, unless both meanings lead to the same transaction. The log shows that for what it has of each upstream.
+/// The present upstream is asked about the rest of its files. A position is never translated: it may also be from a file that is purged.
 struct AmbiguousPosition: Sendable {
     /// A reader writes this before a file's name to state that the name is from a node.
     static let nodePrefix: String = "node:"
 
-    let asked: UpstreamPosition
-    /// What it means if it is from the present upstream, as readers see it.
-    let atUpstream: UpstreamPosition
+    /// Returns consecutive segments, of which one has a position if it exists. With an epoch, they are only those of that epoch.
+    typealias Segments = (_ place: UpstreamPosition, _ epoch: UInt64?) throws -> [Segment]
 
-    /// Nil if the request has no name that the present upstream could have.
+    let asked: UpstreamPosition
+
+    /// Nil if the request has no name that a later upstream could have.
     init?(_ request: ReplicaRequest, in state: LogState) {
-        guard !request.hasNodesName, let asked = request.place, let file = state.otherName(ofUpstreamFile: asked.file) else { return nil }
+        guard !request.hasNodesName, let asked = request.place, !ServedNames(state).areUpstreams,
+            let base = BinlogName(asked.file)?.base, base != BinlogName(state.servedFile)?.base
+        else { return nil }
         self.asked = asked
-        atUpstream = UpstreamPosition(file: file, offset: asked.offset)
     }
 
-    /// Reads up to two segments. Blocks.
+    /// Compares the position with its meaning at each upstream. Reads up to two segments for each. Blocks.
     ///
-    /// - Parameter segments: returns consecutive segments, of which one has a position if it exists.
+    /// - Parameter epochs: a state of each epoch, the newest first.
     /// - Throws: ``DumpFailure`` if the reader could get other transactions than it means; the errors of reading.
-    func check(through visible: UInt64, in segments: (UpstreamPosition) throws -> [Segment]) throws {
-        guard let count = try Self.transactions(before: atUpstream, in: segments(atUpstream), through: visible),
-            try count != Self.transactions(before: asked, in: segments(asked), through: visible)
-        else { return }
-        let (name, other) = (String(decoding: asked.file, as: UTF8.self), String(decoding: atUpstream.file, as: UTF8.self))
-        throw DumpFailure.fatal(
-            "The primary has changed, and its file '\(name)' is called '\(other)' at Kingbus. If the position is from the present primary, "
-                + "ask for '\(other)'. If it is from Kingbus, ask for '\(Self.nodePrefix)\(name)'.")
+    /// - Returns: whether the present upstream has the position, and it leads to the same transaction there.
+    @discardableResult
+    func check(in epochs: [LogState], _ snapshot: CommittedLog.Snapshot, _ segments: Segments) throws -> Bool {
+        let visible = snapshot.visibleIndex
+        var isSame = false
+        for state in epochs {
+            guard let place = meaning(in: state), snapshot.state.binlogEnd.isAtOrAfter(place),
+                let count = try Self.transactions(before: place, in: segments(place, state.epoch), through: visible)
+            else { continue }
+            let isPresent = state.epoch == snapshot.state.epoch
+            guard try count == Self.transactions(before: asked, in: segments(asked, nil), through: visible) else {
+                throw refusal(at: isPresent ? "the present primary" : "a former primary", whoseFileIs: place.file)
+            }
+            if isPresent { isSame = true }
+        }
+        return isSame
+    }
+
+    /// Whether the present upstream may have the position in a part of its files that the log lacks.
+    ///
+    /// The beginning of a file from before the server's promotion does not count. All servers have that position, and readers that name a
+    /// file of the node's list ask for it.
+    ///
+    /// - Parameter first: the first segment of the present epoch in the node's log.
+    func isBeyondLog(_ state: LogState, from first: Segment?) -> Bool {
+        guard state.isUpstreamsName(asked.file) else { return false }
+        if let place = meaning(in: state) {
+            guard state.binlogEnd.isAtOrAfter(place) else { return true }
+            if let start = first?.start, place.file != start.file, place.isAtOrAfter(start) { return false }
+        }
+        return asked.offset > BinlogDumpGTIDCommand.firstEventPosition
+    }
+
+    /// The error for a position that is beyond the log, and between two transactions at the present upstream.
+    func refusal(in state: LogState) -> DumpFailure {
+        let place = meaning(in: state).flatMap { $0.isAtOrAfter(state.binlogEnd) ? $0 : nil }
+        return refusal(at: "the present primary", whoseFileIs: place?.file)
+    }
+
+    /// The error if the present upstream does not answer.
+    func unchecked(because reason: String) -> DumpFailure {
+        .elsewhere(
+            "The primary has changed, and this node cannot ask the present one whether the position is from its own file '\(name)'; try "
+                + "again. \(nodeAdvice) The reason: \(reason)")
+    }
+
+    private var name: String { String(decoding: asked.file, as: UTF8.self) }
+    private var nodeAdvice: String { "If it is from Kingbus, ask for '\(Self.nodePrefix)\(name)'." }
+
+    /// What the position means if it is from the upstream of an epoch, as readers see it.
+    private func meaning(in state: LogState) -> UpstreamPosition? {
+        state.otherName(ofUpstreamFile: asked.file).map { UpstreamPosition(file: $0, offset: asked.offset) }
+    }
+
+    /// - Parameter file: the name that readers see; nil if the log will never have that part of the server's file.
+    private func refusal(at server: String, whoseFileIs file: [UInt8]?) -> DumpFailure {
+        let advice = file.map { "ask for '\(String(decoding: $0, as: UTF8.self))'" } ?? "read by GTID, or from that server"
+        return .fatal(
+            "The primary has changed, and \(server) has this position in its own file '\(name)'. If it is from that server, \(advice). "
+                + nodeAdvice)
     }
 
     /// The number of transactions before a position; nil if the segments do not have it, or it is inside a transaction.
@@ -84,6 +139,15 @@ struct AmbiguousPosition: Sendable {
             }
         }
         return head?.countIfEmpty
+    }
+}
+
+extension LogState {
+    /// This state, and one of each earlier epoch in the segments, the newest first.
+    func epochs(of segments: [Segment]) -> [LogState] {
+        segments.reversed().reduce(into: [self]) { states, segment in
+            if states.last?.epoch != segment.startState.epoch { states.append(segment.startState) }
+        }
     }
 }
 

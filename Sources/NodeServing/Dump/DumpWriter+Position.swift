@@ -22,13 +22,12 @@ extension DumpWriter {
             if !nextIsFormat, !hasFormat, !cursor.format.isEmpty { try writeFormat(endingAt: formatEnd, into: &output) }
         } else if cursor.position.offset > replica.offset, !selection.hasSkipped || request.held == nil, let start = request.place {
             // The log has no events in between. If they are missing in a later epoch's first file, they were in older files already. If
-            // they are missing where the log begins, a reader that began earlier in the file would miss them. The file's
-            // first position means all that the log has of it: canal begins there. A MySQL replica would silently lack rows.
+            // they are missing where the log begins, a reader that began earlier in the file would miss them.
             let isLogsFirstFile = cursor.segment.startState.isFirstContact && cursor.segment.startState.file == replica.file
             if isLogsFirstFile, !selection.hasSkipped, start.file == replica.file, start.offset < replica.offset,
-                start.offset > BinlogDumpGTIDCommand.firstEventPosition || request.wantsHeartbeatV2
+                start.offset > BinlogDumpGTIDCommand.firstEventPosition || !request.takesPartOfFile
             {
-                throw DumpFailure.unknownFile
+                throw DumpFailure.beforeLog(cursor.position)
             }
             replica.offset = cursor.position.offset
             try writeJump(into: &output)

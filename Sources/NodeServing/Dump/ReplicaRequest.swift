@@ -37,6 +37,8 @@ struct ReplicaRequest: Sendable {
     var bounds: DumpBounds?
     /// Whether the reader has sent COM_REGISTER_SLAVE.
     var isRegistered: Bool = false
+    /// Whether its login had connection attributes.
+    var hasAttributes: Bool = false
     /// Whether the reader has named its first file in a way that only nodes know; see ``AmbiguousPosition``.
     var hasNodesName: Bool = false
 
@@ -45,6 +47,12 @@ struct ReplicaRequest: Sendable {
     /// Replicas of MariaDB and MySQL 5.7 forget the format at a ROTATE. But `mysqlbinlog --raw`, which asks for a place and does not
     /// register, begins its copy of the file again at each FORMAT_DESCRIPTION.
     var needsFormatAfterRotate: Bool { place == nil || isRegistered }
+
+    /// Whether the reader may begin with a file of which the log lacks the first transactions.
+    ///
+    /// canal's first start reads the current file from its beginning, only to find its last transaction. Other readers would silently lack
+    /// rows. canal sends no connection attributes; replicas, `mysqlbinlog`, go-mysql and PyMySQL do.
+    var takesPartOfFile: Bool { !hasAttributes && !wantsHeartbeatV2 }
 
     /// The place that the reader asked for, in either way; nil if it asked only by GTID.
     var place: UpstreamPosition? {

@@ -113,19 +113,30 @@ struct ReplicaStart {
     static func checkPlace(
         of request: ReplicaRequest, in archive: ArchiveReader, before segments: [Segment], _ snapshot: CommittedLog.Snapshot
     ) throws {
-        guard let position = AmbiguousPosition(request, in: snapshot.state), snapshot.state.binlogEnd.isAtOrAfter(position.atUpstream)
-        else { return }
+        guard let position = AmbiguousPosition(request, in: snapshot.state) else { return }
         let recorded = try archive.recorded()
-        try position.check(through: snapshot.visibleIndex) { place in
-            if let first = segments.first, !first.start.isAtOrAfter(place) { return segments }
-            guard let found = try recorded.lastSegment(whereStart: { $0.epoch == 0 || !$0.start.isAtOrAfter(place) }) else {
-                return try recorded.firstSegment().map { [$0.segment] } ?? []
-            }
-            // The place may be the beginning of the next segment.
-            if found.end.index == segments.first?.startState.index { return [found.segment] + segments }
-            let next = try recorded.lastSegment { $0.index <= found.end.index }
-            return [found.segment] + (next.map { [$0.segment] } ?? [])
+        var epochs = snapshot.state.epochs(of: segments)
+        while let oldest = epochs.last, !ServedNames(oldest).areUpstreams,
+            let earlier = try recorded.lastSegment(whereStart: { $0.epoch < oldest.epoch })
+        {
+            epochs.append(earlier.segment.startState)
         }
+        try position.check(in: epochs, snapshot) { place, epoch in
+            let near = try Self.segments(near: place, in: recorded, before: segments)
+            return near.filter { epoch == nil || $0.startState.epoch == epoch }
+        }
+    }
+
+    /// Consecutive segments of the archive and the node's log, of which one has the place if it exists.
+    private static func segments(near place: UpstreamPosition, in recorded: ArchiveCatalog, before log: [Segment]) throws -> [Segment] {
+        if let first = log.first, !first.start.isAtOrAfter(place) { return log }
+        guard let found = try recorded.lastSegment(whereStart: { $0.epoch == 0 || !$0.start.isAtOrAfter(place) }) else {
+            return try recorded.firstSegment().map { [$0.segment] } ?? []
+        }
+        // The place may be the beginning of the next segment.
+        if found.end.index == log.first?.startState.index { return [found.segment] + log }
+        let next = try recorded.lastSegment { $0.index <= found.end.index }
+        return [found.segment] + (next.map { [$0.segment] } ?? [])
     }
 
     private static func find(

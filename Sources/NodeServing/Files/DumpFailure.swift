@@ -53,6 +53,12 @@ struct DumpFailure: Error, CustomStringConvertible {
             "The user name ends this dump before the transaction \(end), but the reader has this transaction already, or begins after it.")
     }
 
+    /// The log's first file lacks the events that the reader asks for.
+    static func beforeLog(_ start: UpstreamPosition) -> DumpFailure {
+        fatal(
+            "\(unknownFile.packet.message); the log begins in '\(String(decoding: start.file, as: UTF8.self))' at position \(start.offset)")
+    }
+
     /// A replica shows about a thousand bytes of an error.
     private static let maxNamesBytes = 600
 
@@ -97,5 +103,5 @@ struct DumpFailure: Error, CustomStringConvertible {
     /// Error 1053. A replica treats it like a lost connection: it connects to the next of its sources, or tries again if there is only one.
     /// At error 1236 it would stop for good, and at most others it would continue to try here. For other readers, see
     /// ``ReplicaRequest/gets(_:)``.
-    private static func elsewhere(_ message: String) -> DumpFailure { DumpFailure(packet: ErrorPacket(.serverShutdown, message)) }
+    static func elsewhere(_ message: String) -> DumpFailure { DumpFailure(packet: ErrorPacket(.serverShutdown, message)) }
 }

@@ -96,6 +96,50 @@ extension IntegrationTests {
             #expect(text.split(separator: "\n").count { $0.contains("GTID_NEXT= '") && $0.contains(":") } == 5)
         }
 
+        @Test("a position that the new primary had as a replica does not lead into the first primary's file")
+        func positionBeforePromotion() async throws {
+            async let starting = MySQLServer.start("second")
+            let first = try await MySQLServer.start("first")
+            let second = try await starting
+            for server in [first, second] { try await server.create() }
+            try await second.replicate(fromPort: first.port)
+            try await first.execute(Self.traffic + "; FLUSH BINARY LOGS")
+            let head = try await first.binlogEnd()
+            try await first.execute("INSERT INTO shop.t VALUES (3)")
+            let middle = try await first.binlogEnd()
+            try await first.execute("INSERT INTO shop.t VALUES (4)")
+            try await second.waitToApply(try await first.executedGTIDSet())
+            // As mysqldump --flush-logs --source-data does at a replica.
+            try await second.execute("FLUSH BINARY LOGS")
+            try #require(try await second.binlogEnd() == head)
+            let node = try await NodeProcess.start(upstreamPort: first.port)
+            try await node.waitToHold(try await first.executedGTIDSet())
+            // At the second server, the position in the middle is inside this statement.
+            try await first.execute("CREATE TABLE shop.u (id INT PRIMARY KEY) COMMENT '\(String(repeating: "x", count: 1000))'")
+            try await second.waitToApply(try await first.executedGTIDSet())
+            try await second.execute("STOP REPLICA; RESET REPLICA ALL; FLUSH BINARY LOGS")
+            try await node.waitToHold(try await first.executedGTIDSet())
+            try await node.setUpstream(second)
+            try await node.waitToPull(from: second)
+
+            func read(_ file: String, _ position: UInt64) async throws -> CommandResult {
+                let account = MySQLServer.Account()
+                let remote = ["--read-from-remote-server", "--host=127.0.0.1", "--port=\(node.mysqlPort)", "--user=\(account.name)"]
+                return try await Command.run(
+                    try await RealServers.program("mysqlbinlog"), remote + ["-v", "--start-position=\(position)", file],
+                    environment: ["MYSQL_PWD": account.password])
+            }
+            let refused = try await read(head.file, head.position)
+            #expect(refused.status == .code(1) && refused.errors.contains("read by GTID"), "\(refused)")
+            let named = try await read("node:" + head.file, head.position)
+            #expect(named.status == .code(0) && named.text.contains("@1=3"), "\(named)")
+            let unique = try await read(middle.file, middle.position)
+            #expect(unique.status == .code(0) && unique.text.contains("@1=4") && !unique.text.contains("@1=3"), "\(unique)")
+            await second.kill()
+            let unchecked = try await read(head.file, head.position)
+            #expect(unchecked.status == .code(1) && unchecked.errors.contains("cannot ask the present one"), "\(unchecked)")
+        }
+
         @Test("a pull is not given up for an upstream that cannot be used, unless somebody insists")
         func unusableUpstream() async throws {
             let primary = try await MySQLServer.start("primary")

@@ -216,8 +216,8 @@ import Testing
 
     // MARK: - Numbers that go on
 
-    private func dump(_ file: String, _ offset: UInt64) throws -> ReceivedDump {
-        let client = try PortClient(PortClient.service(fixture))
+    private func dump(_ file: String, _ offset: UInt64, upstream: UpstreamBoundary = .absent) throws -> ReceivedDump {
+        let client = try PortClient(PortClient.service(fixture, upstream: upstream))
         defer { client.close() }
         return try client.dump(RecordedSessions.dump(file: file, position: UInt32(offset)))
     }
@@ -269,6 +269,54 @@ import Testing
         try fixture.append([file.format()], beginsEpoch: true)
         file.position = end
         try fixture.append(file.transaction(3))
-        #expect(try dump("b.000002", end).numbers == [3])
+        #expect(try dump("b.000002", end, upstream: .present).numbers == [3])
+    }
+
+    @Test(arguments: [FeatureLevel.five, .six])
+    func `the upstream is asked about its positions from before the promotion and after the log's end`(level: FeatureLevel) throws {
+        let old = try fillOld(level)[0].position
+        var first = SourceFile("b.000001")
+        try fixture.append([first.format()], beginsEpoch: true)
+        let name = level == .six ? "b_kb.000004" : "e2-b.000002"
+        for offset in [4, old] {
+            #expect(try dump("b.000002", offset, upstream: .present).error?.message.contains("ask for '\(name)'") == true)
+            #expect(try dump("b.000002", offset, upstream: .absent).numbers == [2])
+        }
+
+        var third = SourceFile("b.000003")
+        try fixture.append([third.format()], beginsEpoch: true)
+        third.position = 5000
+        try fixture.append(third.transaction(3))
+        #expect(try dump("b.000002", old, upstream: .present).error?.message.contains("read by GTID") == true)
+        #expect(try dump("node:b.000002", old, upstream: .present).numbers == [2, 3])
+        #expect(try dump("b.000002", 4, upstream: .present).numbers == [2, 3])
+        let unchecked = try dump("b.000002", old, upstream: .unknown(reason: "it is down"))
+        #expect(unchecked.numbers.isEmpty && unchecked.error?.code == .serverShutdown)
+    }
+
+    @Test func `a position that the log has of the upstream is judged without asking it`() throws {
+        let old = try fillOld(.six)
+        var first = SourceFile("b.000001")
+        try fixture.append([first.format()], beginsEpoch: true)
+        first.position = 5000
+        try fixture.append(first.transaction(3) + [first.rotate(to: "b.000002")])
+        var second = try begin("b.000002", after: "1-3")
+        try fixture.append(second.transaction(4, rowBytes: [3000]))
+        let end = old[3].position + UInt64(old[3].bytes.count)
+        #expect(try dump("b.000002", end, upstream: .unknown(reason: "it is down")).numbers == [3, 4])
+    }
+
+    @Test func `a position of a former upstream does not lead into the first one's file`() throws {
+        let old = try fillOld(.six)
+        var second = SourceFile("b.000002")
+        try fixture.append([second.format()], beginsEpoch: true)
+        _ = second.previousGTIDs(SourceFile.set("1-2"))
+        try fixture.append(second.transaction(3))
+        var other = SourceFile("a.000007")
+        try fixture.append([other.format()], beginsEpoch: true)
+        other.position = 5000
+        try fixture.append(other.transaction(4))
+        let message = try #require(try dump("b.000002", old[0].position).error?.message)
+        #expect(message.contains("a former primary") && message.contains("ask for 'b_kb.000003'"))
     }
 }

@@ -34,7 +34,7 @@ final class PortClient {
         _ fixture: LogFixture, restarted log: Log? = nil, requiredPlugin: AuthPlugin? = nil, asksForPassword: Bool = false,
         logins: Logins = Logins(accounts: [user: Account(password: PasswordVerifier(password))], allowsAnyone: false),
         tls: NIOSSLContext = tls, requiresCertificate: Bool = false, budget: ServingBudget = ServingBudget(),
-        workers: DumpWorkers = .onCaller
+        workers: DumpWorkers = .onCaller, upstream: UpstreamBoundary = .absent
     ) throws -> MySQLService {
         var handshake = try ServerHandshake.Configuration(
             serverVersion: "8.4.0-kingbus", offersTLS: true, requiresTLS: requiresCertificate, requiresCertificate: requiresCertificate,
@@ -43,7 +43,7 @@ final class PortClient {
         return MySQLService(
             handshake: handshake, committed: fixture.committed, catalog: (log ?? fixture.log).catalog, tls: tls, hostname: "n1",
             port: 3307, logins: logins, budget: budget, indexFiles: log?.indexFiles, workers: workers,
-            logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
+            findBoundary: { $1(upstream) }, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
     }
 
     init(
