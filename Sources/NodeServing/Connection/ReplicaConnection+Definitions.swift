@@ -19,9 +19,8 @@ extension ReplicaConnection {
         let deadline: NIODeadline = start + Self.definitionTimeout
         guard NIODeadline.now() < deadline else { return close(context) }
         let outcome = DefinitionOutcome()
-        var timeout: Scheduled<Void>?
         let resume = suspend(context) { [self] in
-            timeout?.cancel()
+            cancelWait.take()?()
             var evaluator = evaluator
             switch outcome.value.withLock({ $0 }) {
             case .unavailable:
@@ -34,7 +33,8 @@ extension ReplicaConnection {
                 } catch { sendError(error.packet, context) }
             }
         }
-        timeout = context.eventLoop.scheduleTask(deadline: deadline) { resume() }
+        let timeout = context.eventLoop.scheduleTask(deadline: deadline) { resume() }
+        cancelWait = { timeout.cancel() }
         // Later attempts get more time: a server with many tables may be slow, and not dead.
         service.definitions.ask(question.statement, within: max(Definitions.answerTimeout, NIODeadline.now() - start)) { answer in
             outcome.value.withLock { $0 = answer }

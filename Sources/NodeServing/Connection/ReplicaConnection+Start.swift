@@ -89,7 +89,7 @@ extension ReplicaConnection {
             return
         }
         let (service, archive) = (service, ArchiveReader(opener, before: service.catalog, service.committed, holding: permit))
-        cancelSearch = { [weak archive] in archive?.cancel() }
+        cancelWait = { [weak archive] in archive?.cancel() }
         wait(for: request, on: service.workers.readArchive, context) {
             do {
                 try ReplicaStart.checkPlace(of: request, in: archive, before: service.segments, service.committed.snapshot)

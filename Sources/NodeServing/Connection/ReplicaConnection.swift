@@ -51,8 +51,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
     private var loginDeadline: Scheduled<Void>?
     /// Nil if the connection takes commands.
     var dump: ReplicaDump?
-    /// Ends the requests to the archive's store for a dump that has not begun yet.
-    var cancelSearch: (() -> Void)?
+    /// Ends what a suspended command waits for: requests to the archive's store, or the timer of a question to the upstream.
+    var cancelWait: (() -> Void)?
     /// Whether an earlier dump was allowed large writes. The connection keeps its place among ``ServingBudget/largeTLSBuffers`` until it ends.
     var hasWrittenMuch = false
 
@@ -208,7 +208,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
         guard phase != .closed else { return }
         phase = .closed
         loginDeadline?.cancel()
-        cancelSearch?()
+        cancelWait?()
         service.registry.remove(client.id)
         if let dump {
             dump.stop()

@@ -11,8 +11,10 @@ struct DefinitionSession {
     private static let lockWaitSeconds = 8
     /// For each step of the login. It does not depend on the time that a question has left, because a failed login begins a pause for all.
     private static let loginMilliseconds: UInt64 = 10_000
-    /// Errors that are not about the question. 3169 is ER_SESSION_WAS_KILLED.
-    private static let interruptions: [ErrorCode] = [.serverShutdown, .queryInterrupted, .lockWaitTimeout, ErrorCode(rawValue: 3169)]
+    /// Errors that are not about the question. 3024 is ER_QUERY_TIMEOUT, and 3169 is ER_SESSION_WAS_KILLED.
+    private static let interruptions: [ErrorCode] = [
+        .serverShutdown, .queryInterrupted, .lockWaitTimeout, ErrorCode(rawValue: 3024), ErrorCode(rawValue: 3169),
+    ]
 
     let source: DefinitionSource
     /// When the login began.
@@ -50,14 +52,21 @@ struct DefinitionSession {
         guard grants.hasAnywhere("SELECT") || grants.hasAnywhere("REFERENCES") else {
             return .failure(ErrorPacket(.specificAccessDenied, "Access denied; this is a Kingbus binlog server: \(missingGrants ?? "")"))
         }
-        connection.answerTimeoutMilliseconds = deadline.millisecondsLeft
-        switch try connection.answer(to: statement) {
+        let milliseconds = deadline.millisecondsLeft
+        connection.answerTimeoutMilliseconds = milliseconds
+        switch try connection.answer(to: Self.limiting(statement, toMilliseconds: milliseconds)) {
         case .rows(let result): return .success(result)
         case .refused(let error) where Self.interruptions.contains(error.code):
             throw ClientError(.server(error.code), at: connection.endpoint, error.message)
         case .refused(let error): return .failure(error)
         case .ok: throw ClientError(.malformed, at: connection.endpoint, "its answer has no columns")
         }
+    }
+
+    /// A slow SELECT would go on at the server after the node has given up, beside the next attempt. MySQL 5.6 takes the hint for a comment.
+    static func limiting(_ statement: String, toMilliseconds limit: UInt64) -> String {
+        let select = "SELECT "
+        return statement.hasPrefix(select) ? "\(select)/*+ MAX_EXECUTION_TIME(\(limit)) */ \(statement.dropFirst(select.count))" : statement
     }
 
     /// What the user cannot see, and the statement that corrects it; nil if nothing is missing.

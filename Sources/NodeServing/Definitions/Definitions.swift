@@ -12,6 +12,10 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     /// The time for the first attempt, with the time in the queue and the login.
     static let answerTimeout = TimeAmount.seconds(10)
     static let maxConnections = 2
+    /// The most memory of waiting questions. They outlive their connections, so the limit of connections does not bound them.
+    static let maxWaitingBytes: Int = 16 << 20
+    /// About what a question holds besides its statement.
+    private static let jobBytes: Int = 8 << 10
     /// Short, because the upstream may have few free connections.
     private static let idleMilliseconds: UInt64 = 1000
     /// A session keeps the global privileges that it began with, so an older one gets no more questions.
@@ -66,6 +70,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
 
         let deadline: MonotonicTime
         var kind: Kind = .definition
+        var byteCount: Int = Definitions.jobBytes
         /// Gets a session, whether that is new, and the deadline. Returns false if the job must be repeated with a new session.
         var run: @Sendable (DefinitionSession, Bool, MonotonicTime) throws(ClientError) -> Bool
         /// Gets the reason if there is no answer.
@@ -102,11 +107,12 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         return failure.reason
     }
 
-    /// Makes one attempt, and calls `completion` once, on another thread.
+    /// Makes one attempt, and calls `completion` once, on any thread.
     ///
     /// - Parameter statement: one that the node has written, never a client's text.
     func ask(_ statement: String, within time: TimeAmount, completion: @escaping @Sendable (Answer) -> Void) {
-        let job = Job(deadline: Self.deadline(in: time)) { (session, isNew, deadline) throws(ClientError) in
+        let byteCount = Self.jobBytes + statement.utf8.count
+        let job = Job(deadline: Self.deadline(in: time), byteCount: byteCount) { (session, isNew, deadline) throws(ClientError) in
             let answer = try session.ask(statement, until: deadline)
             // A privilege that was granted a moment ago may apply only to a new session.
             if case .failure(let error) = answer, error.sqlState == ErrorCode.specificAccessDenied.sqlState.description {
@@ -162,13 +168,17 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
     private func outdateSessions() { monitor.locked { earliestStart = .now } }
 
     private func submit(_ job: Job) {
-        monitor.locked {
+        let isTaken: Bool = monitor.locked {
+            guard jobs.reduce(job.byteCount, { $0 + $1.byteCount }) <= Self.maxWaitingBytes else { return false }
             jobs.append(job)
             monitor.changed()
-            guard jobs.count > idleThreads, threads < Self.maxConnections else { return }
-            threads += 1
-            WorkerThread { self.work() }.detach()
+            if jobs.count > idleThreads, threads < Self.maxConnections {
+                threads += 1
+                WorkerThread { self.work() }.detach()
+            }
+            return true
         }
+        if !isTaken { job.fail(Failure("too many questions wait")) }
     }
 
     // MARK: - On a connection's thread

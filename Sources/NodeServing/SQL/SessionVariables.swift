@@ -75,8 +75,9 @@ struct SessionVariables: Hashable, Sendable {
     /// MySQL refuses one that does not exist. Change-data tools name a schema of the upstream, and a node does not know which ones exist
     /// there.
     mutating func use(_ database: String) throws(SQLError) {
-        guard !database.isEmpty, database.count <= Self.maxDatabaseNameCharacters else {
-            throw SQLError(1102, "42000", "Incorrect database name '\(database.prefix(SQLLimits.maxQuotedCharacters))'")
+        guard !database.isEmpty, database.unicodeScalars.count <= Self.maxDatabaseNameCharacters else {
+            throw SQLError(
+                1102, "42000", "Incorrect database name '\(String(database.unicodeScalars.prefix(SQLLimits.maxQuotedCharacters)))'")
         }
         self.database = database
     }

@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import Logging
+import NIOCore
 import Testing
 
 @testable import NodeBase
@@ -23,6 +24,30 @@ import Testing
         }
         for await answer in answers { #expect(answer == .unavailable) }
         #expect(definitions.recentFailure?.contains("no leader") == true)
+    }
+
+    @Test func `waiting questions are bounded by their bytes`() {
+        let (monitor, isOver, answers) = (Monitor(), Reloadable<Bool>(false), Reloadable<Definitions.Answer?>(nil))
+        definitions.setSource { () throws(DefinitionSource.Absence) in
+            monitor.locked { while !isOver.value { monitor.wait() } }
+            throw DefinitionSource.Absence(reason: "the test is over")
+        }
+        let statement = String(repeating: "x", count: Definitions.maxWaitingBytes / 2)
+        // The threads take one each, and one fits into the queue.
+        for _ in 0..<Definitions.maxConnections + 2 { definitions.ask(statement, within: .seconds(600)) { answers.set($0) } }
+        #expect(answers.value == .unavailable)
+        isOver.set(true)
+        monitor.locked { monitor.changed() }
+    }
+
+    @Test func `a SELECT ends at the upstream when the node gives it up`() {
+        #expect(DefinitionSession.limiting("SELECT 1", toMilliseconds: 70) == "SELECT /*+ MAX_EXECUTION_TIME(70) */ 1")
+        #expect(DefinitionSession.limiting("SHOW DATABASES", toMilliseconds: 70) == "SHOW DATABASES")
+    }
+
+    @Test func `combining marks do not make a long name of a database pass`() {
+        var session = SessionVariables()
+        #expect(throws: (any Error).self) { try session.use("a" + String(repeating: "\u{301}", count: 100)) }
     }
 
     @Test func `the check of privileges ends with a warning if the upstream does not answer`() async {
