@@ -32,6 +32,9 @@
   elif $old == [] and $missing == [] then "done"
   # The new template may be the cause. An old pod that is away for a moment must be able to come back as it was.
   elif $unstarted != [] then "wait for \($unstarted | join(", ")) to start"
+  # A ready pod has a leader. Only the list of members shows which nodes that leader needs: some members may have no pod.
+  elif $voters == [] and any($pods[]; .exists and .isReady and (.isStopped | not)) then
+    $old | map(select(.isStopped) | "delete \(.name) \(.uid)") | first // "wait for the cluster to list its members and its leader"
   # If the cluster cannot be asked, pods that are not ready may still be its majority.
   elif $broken != [] and $members == null then $broken | sort_by(.isStopped | not) | first | "delete \(.name) \(.uid)"
   elif $broken != [] then $broken[] | "delete \(.name) \(.uid)"

@@ -25,7 +25,7 @@ api() {
 
 # next_step STATEFULSET SELECTOR
 next_step() {
-    members=$(kingbus-ctl members list --output json 2>/dev/null) || members='{}'
+    members=$(kingbus-ctl members list --output json 2>/tmp/errors) || members='{}'
     statefulset=$(api "apis/apps/v1/$namespace/statefulsets/$1") && pods=$(api "api/v1/$namespace/pods?labelSelector=$2") &&
         printf '%s\n' "$statefulset" "$pods" "$members" | jq --raw-output --slurp --from-file "${0%/*}/next-step.jq"
 }
@@ -49,6 +49,7 @@ while :; do
     now=$(date +%s)
     if [ "$step" != "$last" ]; then
         echo "$step" | sed "s/^/$(date -u +%FT%TZ) next step: /"
+        case $step in 'wait for the cluster'*) cat /tmp/errors ;; esac
         last=$step since=$now
     elif [ $((now - since)) -ge $steady_seconds ]; then
         echo "$step" | perform
