@@ -1,10 +1,15 @@
-# Decides the next step of an update. The input is a list of the StatefulSet, its pods, and the cluster's members ({} if it cannot be asked).
+# Decides the next step of an update. The input is a list of the StatefulSet, its pods, and the cluster's members now and a moment
+# ago ({} if it cannot be asked).
 # The output is "done", "wait for REASON", "evict POD UID", or lines of "delete POD UID".
 
-. as [$set, {items: $items}, {members: $members}]
+. as [$set, {items: $items}, {members: $members}, {members: $earlier}]
 
 # Without a leader there is no majority that a node could be needed for.
 | ($members // [] | map(select(.role != "learner")) | if any(.role == "leader" and .reachable) then . else [] end) as $voters
+
+# Under traffic, each follower lacks the newest entries. So it is compared with what the leader had a moment ago.
+| ($earlier // [] | map(select(.role == "leader").matchIndex) | first // 0) as $needed
+| ($voters | map(select((.matchIndex // 0) < $needed).name)) as $behind
 
 | [
     range($set.spec.replicas) | "\($set.metadata.name)-\(.)" as $name
@@ -39,6 +44,8 @@
   elif $broken != [] and $members == null then $broken | sort_by(.isStopped | not) | first | "delete \(.name) \(.uid)"
   elif $broken != [] then $broken[] | "delete \(.name) \(.uid)"
   elif $missing != [] then "wait for \($missing | join(", ")) to work"
+  # Commits would wait for a node that is behind. That node itself can be replaced, because the new template may make it faster.
+  elif $behind - [$old[].name] != [] or ($behind | length) > 1 then "wait for \($behind | join(", ")) to catch up"
   # The leader is the last one, so that it changes only once. An eviction also counts the pods that a drain stops at the same moment.
-  else $old | reverse | sort_by(.isReady, .leads) | first | "\(if .isReady then "evict" else "delete" end) \(.name) \(.uid)"
+  else $old | reverse | sort_by(.name != $behind[0], .isReady, .leads) | first | "\(if .isReady then "evict" else "delete" end) \(.name) \(.uid)"
   end

@@ -11,7 +11,7 @@ case $KUBERNETES_SERVICE_HOST in
     *:*) server="[$KUBERNETES_SERVICE_HOST]" ;;
     *) server=$KUBERNETES_SERVICE_HOST ;;
 esac
-# A step must stay right for this long. So a restarted node can catch up, and an election is not taken for a lost majority.
+# A step must stay right for this long. So an election is not taken for a lost majority.
 steady_seconds=10
 
 # api PATH [OPTION OF curl…]: Kubernetes renews the token, and it must not be in the list of processes.
@@ -25,9 +25,8 @@ api() {
 
 # next_step STATEFULSET SELECTOR
 next_step() {
-    members=$(kingbus-ctl members list --output json 2>/tmp/errors) || members='{}'
     statefulset=$(api "apis/apps/v1/$namespace/statefulsets/$1") && pods=$(api "api/v1/$namespace/pods?labelSelector=$2") &&
-        printf '%s\n' "$statefulset" "$pods" "$members" | jq --raw-output --slurp --from-file "${0%/*}/next-step.jq"
+        printf '%s\n' "$statefulset" "$pods" "$members" "$earlier" | jq --raw-output --slurp --from-file "${0%/*}/next-step.jq"
 }
 
 # Carries out the lines of standard input. With the UID, a late request cannot stop the pod's successor.
@@ -43,8 +42,10 @@ perform() {
     done
 }
 
-last='' since=0
+last='' since=0 members='{}'
 while :; do
+    earlier=$members
+    members=$(kingbus-ctl members list --output json 2>/tmp/errors) || members='{}'
     step=$(next_step "$@") || step='wait for the API server'
     now=$(date +%s)
     if [ "$step" != "$last" ]; then
