@@ -21,6 +21,7 @@
         isOld: (.metadata.labels["controller-revision-hash"] != $set.status.updateRevision),
         isReady: any(.status.conditions[]?; .type == "Ready" and .status == "True"),
         isStopped: any(.status.containerStatuses[]?; .name == "kingbus" and .state.running == null),
+        isPending: all(.status.containerStatuses[]?; .name != "kingbus"),
         leads: any($voters[]; .name == $name and .role == "leader")
       }
     # A node can be a part of the majority while its pod is not ready.
@@ -29,7 +30,7 @@
 
 | ($pods | map(select(.exists and .isOld))) as $old
 | ($old | map(select(.works | not))) as $broken
-| ($pods | map(select(.exists and .isStopped and (.isOld | not)).name)) as $unstarted
+| ($pods | map(select(.exists and (.isStopped or .isPending) and (.isOld | not)).name)) as $unstarted
 # Kubernetes may still take a pod for ready whose machine is off.
 | ([($pods[] | select(.works | not)), ($voters[] | select(.reachable | not)) | .name] | unique) as $missing
 
@@ -39,9 +40,11 @@
   elif $unstarted != [] then "wait for \($unstarted | join(", ")) to start"
   # A ready pod has a leader. Only the list of members shows which nodes that leader needs: some members may have no pod.
   elif $voters == [] and any($pods[]; .exists and .isReady and (.isStopped | not)) then
-    $old | map(select(.isStopped) | "delete \(.name) \(.uid)") | first // "wait for the cluster to list its members and its leader"
+    $old | map(select(.isStopped or .isPending) | "delete \(.name) \(.uid)") | first // "wait for the cluster to list its members and its leader"
   # If the cluster cannot be asked, pods that are not ready may still be its majority.
-  elif $broken != [] and $members == null then $broken | sort_by(.isStopped | not) | first | "delete \(.name) \(.uid)"
+  # Pods without a machine are the last ones, because their successors may not start either.
+  elif $members == null and any($broken[]; .isPending | not) then
+    $broken | sort_by(.isPending, (.isStopped | not)) | first | "delete \(.name) \(.uid)"
   elif $broken != [] then $broken[] | "delete \(.name) \(.uid)"
   elif $missing != [] then "wait for \($missing | join(", ")) to work"
   # Commits would wait for a node that is behind. That node itself can be replaced, because the new template may make it faster.
