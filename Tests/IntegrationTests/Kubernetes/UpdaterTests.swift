@@ -27,27 +27,35 @@ extension IntegrationTests {
                 ("old votes, old votes, old leads", "delete k-1"),
                 ("old crashes, old crashes, old votes", "delete k-0, delete k-1, delete k-2"),
                 ("new crashes, old, old votes", "wait"),
-                // The updater has a token that the old pods do not know.
-                ("old ready, old ready, old ready", "evict k-2"),
+                ("new pending, old, old votes", "wait"),
+                ("old ready votes, old ready leads, new ready votes lags", "wait"),
+                ("old ready votes lags, old ready votes, old ready leads", "evict k-0"),
+                // A ready pod has a leader, but the answer does not show it.
+                ("old ready, old ready, old ready", "wait"),
+                ("new, old, old ready", "wait"),
+                ("old crashes, old ready, old ready", "delete k-0"),
             ])
         func next(members description: String, expected: String) async throws {
             var (pods, members): ([String], [String]) = ([], [])
             for (number, words) in description.components(separatedBy: ", ").enumerated() {
                 let (role, answers) = (words.contains("leads") ? "leader" : "follower", words.contains("leads") || words.contains("votes"))
-                members.append(#"{"name": "k-\#(number)", "role": "\#(role)", "reachable": \#(answers)}"#)
+                let index: Int = words.contains("lags") ? 1 : 2
+                members.append(#"{"name": "k-\#(number)", "role": "\#(role)", "reachable": \#(answers), "matchIndex": \#(index)}"#)
                 guard words != "gone" else { continue }
                 let deletion = words.contains("stops") ? #", "deletionTimestamp": "2026-01-01T00:00:00Z""# : ""
+                let container: String = words.contains("pending") ? "other" : "kingbus"
                 pods.append(
                     """
                     {"metadata": {"name": "k-\(number)", "uid": "UID", "labels": {"controller-revision-hash": "\(words.prefix(3))"}\(deletion)},
                      "status": {"conditions": [{"type": "Ready", "status": "\(words.contains("ready") ? "True" : "False")"}],
                                 "containerStatuses": [{"name": "sidecar", "state": {"waiting": {}}},
-                                  {"name": "kingbus", "state": {"\(words.contains("crashes") ? "waiting" : "running")": {}}}]}}
+                                  {"name": "\(container)", "state": {"\(words.contains("crashes") ? "waiting" : "running")": {}}}]}}
                     """)
             }
+            let list: String = #"{"members": [\#(members.joined(separator: ","))]}"#
             let answers = """
                 {"metadata": {"name": "k", "generation": 2}, "spec": {"replicas": 3}, "status": {"observedGeneration": 2, "updateRevision": "new"}}
-                {"items": [\(pods.joined(separator: ","))]} {"members": [\(members.joined(separator: ","))]}
+                {"items": [\(pods.joined(separator: ","))]} \(list) \(list)
                 """
             let folder = try TemporaryFolder("updater")
             defer { withExtendedLifetime(folder) {} }
