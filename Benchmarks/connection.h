@@ -148,14 +148,22 @@ static void log_in(struct connection *to, const char *user, bool with_tls) {
     if (first != ok_byte) fail("the login takes more than an empty password");
 }
 
+static struct sockaddr_in loopback(uint16_t port) {
+    return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+}
+
+static int open_socket(uint16_t port) {
+    struct sockaddr_in address = loopback(port);
+    int new = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+    if (new < 0 || connect(new, (struct sockaddr *)&address, sizeof address) != 0) fail("the server cannot be reached");
+    setsockopt(new, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    return new;
+}
+
 static struct connection *connect_to(uint16_t port, const char *user, bool with_tls) {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    int on = 1;
     struct connection *new = calloc(1, sizeof *new);
     if (new == NULL) fail("no memory");
-    new->socket = socket(AF_INET, SOCK_STREAM, 0);
-    if (new->socket < 0 || connect(new->socket, (struct sockaddr *)&address, sizeof address) != 0) fail("the server cannot be reached");
-    setsockopt(new->socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    new->socket = open_socket(port);
     log_in(new, user, with_tls);
     return new;
 }

@@ -36,6 +36,13 @@ measure_delay_of_members() {
     end_members
 }
 
+measure_delay_of_limit() {
+    reset_primary
+    serve_at_limit
+    measure_chain limit "${member_mysql[1]}"
+    end_limit
+}
+
 # measure_delay_of_intermediate NAME SYNC_BINLOG FLUSH_LOG_AT_TRX_COMMIT
 measure_delay_of_intermediate() {
     reset_primary
@@ -52,7 +59,7 @@ measure_delay_of_intermediate() {
 
 measure_delay() {
     local run
-    say "Delay: direct, through three nodes, through an intermediate server"
+    say "Delay: direct, at the limit, through three nodes, through an intermediate server"
     start_server intermediate "$intermediate_port" 3 --log-replica-updates
     intermediate_pid=$server_pid
     start_replica
@@ -62,6 +69,7 @@ measure_delay() {
         reset_primary
         measure_chain direct "$primary_port"
         measure_delay_of_intermediate durable_intermediate 1 1
+        measure_delay_of_limit
         take_turns "$run" measure_delay_of_members
         measure_delay_of_intermediate unsynced_intermediate 0 2
     done
@@ -75,6 +83,7 @@ print_delay() {
         key=delay.$state
         heading "Delay to a replica at a follower$([ $state = idle ] || echo ", under load")"
         plain_row "a replica of the primary itself, ms" "direct.$key.p50_ms"
+        row "other: the limit, ms" "$key.p50_ms" "limit.$key.p50_ms"
         row "other: a durable intermediate server, ms" "$key.p50_ms" "durable_intermediate.$key.p50_ms"
         row "  p99" "$key.p99_ms" "durable_intermediate.$key.p99_ms"
         pace_row "$key.commits_per_second" "durable_intermediate.$key.commits_per_second"

@@ -1,7 +1,7 @@
 # Measures how long clients of a semi-synchronous primary wait for their commits, and what a commit costs; sourced by scripts/bench.
 #
-# A machine's speed changes from one second to the next. So MySQL's replica and each side have a primary of their own, all run at the same time, and
-# the clients go from one primary to the next in short turns. A primary with its replica or nodes is a setup.
+# A machine's speed changes from one second to the next. So MySQL's replica, the limit and each side have a primary of their own, all run at the same
+# time, and the clients go from one primary to the next in short turns. A primary with its replica or nodes is a setup.
 # shellcheck shell=bash
 
 semi_sync_turns=5
@@ -15,7 +15,7 @@ idle_seconds=2
 declare -A setups=()
 # measured is the first part of the keys, and roles lists the processes that acknowledge commits, as NAME=PID[ PID]….
 setup_variables=(side measured roles commits_of_each primary_port primary_pid replica_port intermediate_port node_port admin_port peer_port node_pid
-    member_mysql member_admin member_peer member_pids leader followers term)
+    member_mysql member_admin member_peer member_pids leader followers term limit_pids)
 
 # at_setup NAME COMMAND…: runs the command with the variables of this setup, and keeps its changes of them. A new setup begins with the global ones.
 at_setup() {
@@ -71,6 +71,18 @@ detach_replica() {
     check_source "$replica_port" "$primary_port"
     end_waiting
     stop_following "$replica_port"
+}
+
+attach_limit() {
+    reset_primary
+    acknowledge_at_limit
+    measured=limit.semi_sync roles=("all=${limit_pids[*]}")
+    begin_waiting
+}
+
+detach_limit() {
+    end_waiting
+    end_limit
 }
 
 attach_node() {
@@ -184,11 +196,13 @@ measure_semi_sync() {
     choose_call_counter
     install_semi_sync
     sql_at "$replica_port" --execute="INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so' // SET GLOBAL rpl_semi_sync_replica_enabled = ON"
-    for name in "${sides[@]}"; do at_setup "$name" prepare_side "$name"; done
+    for name in limit "${sides[@]}"; do at_setup "$name" prepare_side "$name"; done
     for ((run = 1; run <= runs; run++)); do
         at_setup replica attach_replica replica 10000
         at_sides attach_members
-        measure_waits replica "${sides[@]}"
+        at_setup limit attach_limit
+        measure_waits replica limit "${sides[@]}"
+        at_setup limit detach_limit
         at_sides measure_calls
         at_setup replica detach_replica
         at_sides begin_idling
@@ -217,6 +231,7 @@ print_semi_sync() {
             row "  p99" "semi_sync.${title/ /_}.$clients.p99_ms" "replica.semi_sync.$clients.p99_ms"
             row "  commits a second" "semi_sync.${title/ /_}.$clients.commits_per_second" "replica.semi_sync.$clients.commits_per_second"
         done
+        [ "$clients" -ne 1 ] || row "three nodes, ms; other: the limit" "$key.1.p50_ms" limit.semi_sync.1.p50_ms
         row "three nodes, ms; other: a replica that syncs its relay log" "$key.$clients.p50_ms" "syncing_replica.semi_sync.$clients.p50_ms"
         row "processor time of one node for a commit, ms" "semi_sync.one_node.$clients.node.processor_ms" "replica.semi_sync.$clients.replica.processor_ms"
         row "processor time of three nodes for a commit, ms" "$key.$clients.all.processor_ms"
