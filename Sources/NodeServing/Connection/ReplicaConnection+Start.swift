@@ -33,19 +33,20 @@ extension ReplicaConnection {
             }
             return position.isBeyondLog(state, from: segments.first { $0.startState.epoch == state.epoch })
         } then: { [self, request] (isBeyondLog: Bool) in
-            if isBeyondLog { askUpstream(about: position, of: request, context) } else { findStart(of: request, context) }
+            var request = request
+            request.uncheckedPosition = isBeyondLog ? position : nil
+            findStart(of: request, context)
         }
     }
 
-    private func askUpstream(about position: AmbiguousPosition, of request: ReplicaRequest, _ context: ChannelHandlerContext) {
+    /// Begins the dump, unless the present upstream has its position, too.
+    private func checkAtUpstream(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        guard let position = request.uncheckedPosition else { return start(stream, request, context) }
         let outcome = Reloadable<UpstreamBoundary?>(nil)
         let resume = suspend(context) { [self] in
-            switch outcome.value {
-            case .absent: findStart(of: request, context)
-            case .present: refuse(request, position.refusal(in: service.committed.snapshot.state), context)
-            case .unknown(let reason): refuse(request, position.unchecked(because: reason), context)
-            case nil: break
-            }
+            guard let answer = outcome.value else { return }
+            let refusal = position.refusal(after: answer, format: stream.cursor.formatHeader, in: service.committed.snapshot.state)
+            if let refusal { refuse(request, refusal, context) } else { start(stream, request, context) }
         }
         service.findBoundary(position.asked) { answer in
             outcome.set(answer)
@@ -70,7 +71,7 @@ extension ReplicaConnection {
         do {
             let stream = try ReplicaStream(
                 request, catalog: service.catalog, committed: service.committed, in: searched, files: service.files)
-            start(stream, request, context)
+            checkAtUpstream(stream, request, context)
         } catch let unread as BinlogFiles.Unread {
             service.files.read(unread, then: suspend(context) { self.findStart(of: request, in: searched, context) })
         } catch is ReplicaStart.Archived {
@@ -92,11 +93,12 @@ extension ReplicaConnection {
         cancelWait = { [weak archive] in archive?.cancel() }
         wait(for: request, on: service.workers.readArchive, context) {
             do {
-                try ReplicaStart.checkPlace(of: request, in: archive, before: service.segments, service.committed.snapshot)
-                return try ReplicaStart(request, in: archive, before: service.catalog)
+                let isSame = try ReplicaStart.checkPlace(of: request, in: archive, before: service.segments, service.committed.snapshot)
+                return (try ReplicaStart(request, in: archive, before: service.catalog), isSame)
             } catch { throw archive.failure(error) }
-        } then: { [self] found in
-            start(ReplicaStream(request, at: found, committed: service.committed, checkpoints: service.files.checkpoints), request, context)
+        } then: { [self] (found: ReplicaStart, isSame: Bool) in
+            let stream = ReplicaStream(request, at: found, committed: service.committed, checkpoints: service.files.checkpoints)
+            if isSame { start(stream, request, context) } else { checkAtUpstream(stream, request, context) }
         }
     }
 

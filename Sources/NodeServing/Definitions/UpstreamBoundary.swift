@@ -5,7 +5,9 @@ import NodeBase
 
 /// Whether a position is between two transactions in the upstream's own files.
 package enum UpstreamBoundary: Hashable, Sendable {
-    case present, absent
+    /// The values are from the file's FORMAT_DESCRIPTION. The time is in seconds since 1970.
+    case present(serverID: UInt32, created: UInt32)
+    case absent
     /// The upstream could not be asked.
     case unknown(reason: String)
 
@@ -28,24 +30,27 @@ package enum UpstreamBoundary: Hashable, Sendable {
             return
         }
         let stream = try DumpStream(request, on: connection)
-        do { self = try Self.isBoundary(position.offset, in: stream) ? .present : .absent } catch {
+        do { self = try Self.find(position.offset, in: stream) } catch {
             // The server has no such file or position, or the bytes there are not an event.
             guard [.server(.fatalErrorReadingBinlog), .malformed].contains(error.code) else { throw error }
             self = .absent
         }
     }
 
-    private static func isBoundary(_ offset: UInt64, in stream: DumpStream) throws(ClientError) -> Bool {
+    private static func find(_ offset: UInt64, in stream: DumpStream) throws(ClientError) -> UpstreamBoundary {
         guard try stream.nextFile() != nil, try skip(BinlogMagic.byteCount, of: stream),
-            let first = try read(EventHeader.byteCount, of: stream), let format = try? EventHeader(decoding: first.span.bytes)
-        else { return false }
-        guard offset > BinlogDumpGTIDCommand.firstEventPosition else { return true }
-        guard try skip(Int(format.eventLength) - EventHeader.byteCount, of: stream) else { return false }
-        // Without an event, the position is the end of the file.
-        guard let second = try read(EventHeader.byteCount, of: stream) else { return true }
-        guard let next = try? EventHeader(decoding: second.span.bytes) else { return false }
-        return UInt64(next.endPosition) == offset + UInt64(next.eventLength)
-            && (next.type.opensGroup || [.previousGTIDs, .rotate, .stop].contains(next.type))
+            let first = try read(EventHeader.byteCount, of: stream), let format = try? EventHeader(decoding: first.span.bytes),
+            try skip(Int(format.eventLength) - EventHeader.byteCount, of: stream)
+        else { return .absent }
+        let present = UpstreamBoundary.present(serverID: format.serverID, created: format.timestamp)
+        // Without another event, the position is the end of the file.
+        guard offset > BinlogDumpGTIDCommand.firstEventPosition, let second = try read(EventHeader.byteCount, of: stream) else {
+            return present
+        }
+        guard let next = try? EventHeader(decoding: second.span.bytes), UInt64(next.endPosition) == offset + UInt64(next.eventLength),
+            next.type.opensGroup || [.previousGTIDs, .rotate, .stop].contains(next.type)
+        else { return .absent }
+        return present
     }
 
     /// A FORMAT_DESCRIPTION is much smaller than this.

@@ -32,7 +32,6 @@ struct AmbiguousPosition: Sendable {
     /// - Parameter epochs: a state of each epoch, the newest first.
     /// - Throws: ``DumpFailure`` if the reader could get other transactions than it means; the errors of reading.
     /// - Returns: whether the present upstream has the position, and it leads to the same transaction there.
-    @discardableResult
     func check(in epochs: [LogState], _ snapshot: CommittedLog.Snapshot, _ segments: Segments) throws -> Bool {
         let visible = snapshot.visibleIndex
         var isSame = false
@@ -64,17 +63,24 @@ struct AmbiguousPosition: Sendable {
         return asked.offset > BinlogDumpGTIDCommand.firstEventPosition
     }
 
-    /// The error for a position that is beyond the log, and between two transactions at the present upstream.
-    func refusal(in state: LogState) -> DumpFailure {
-        let place = meaning(in: state).flatMap { $0.isAtOrAfter(state.binlogEnd) ? $0 : nil }
-        return refusal(at: "the present primary", whoseFileIs: place?.file)
-    }
-
-    /// The error if the present upstream does not answer.
-    func unchecked(because reason: String) -> DumpFailure {
-        .elsewhere(
-            "The primary has changed, and this node cannot ask the present one whether the position is from its own file '\(name)'; try "
-                + "again. \(nodeAdvice) The reason: \(reason)")
+    /// The error for a position that is beyond the log; nil if the dump may begin.
+    ///
+    /// - Parameter format: the header of the FORMAT_DESCRIPTION of the file in which the dump would begin.
+    func refusal(after answer: UpstreamBoundary, format: EventHeader?, in state: LogState) -> DumpFailure? {
+        switch answer {
+        case .absent: return nil
+        // The first upstream has returned, and this is the same file.
+        case .present(let serverID, let created) where serverID == format?.serverID && created == format?.timestamp: return nil
+        case .present:
+            let place = meaning(in: state).flatMap { $0.isAtOrAfter(state.binlogEnd) ? $0 : nil }
+            return refusal(at: "the present primary", whoseFileIs: place?.file)
+        // The files of the node's list must stay readable when the primary is lost.
+        case .unknown where asked.offset == BinlogDumpGTIDCommand.firstEventPosition: return nil
+        case .unknown(let reason):
+            return .elsewhere(
+                "The primary has changed, and this node cannot ask the present one whether the position is from its own file '\(name)'; "
+                    + "try again. \(nodeAdvice) The reason: \(reason)")
+        }
     }
 
     private var name: String { String(decoding: asked.file, as: UTF8.self) }

@@ -24,8 +24,10 @@ extension DumpWriter {
             // The log has no events in between. If they are missing in a later epoch's first file, they were in older files already. If
             // they are missing where the log begins, a reader that began earlier in the file would miss them.
             let isLogsFirstFile = cursor.segment.startState.isFirstContact && cursor.segment.startState.file == replica.file
+            // The upstream's PREVIOUS_GTIDS may be smaller than the one that a dump would make.
+            let lacksEvents = cursor.position.offset - replica.offset > cursor.segment.startState.previousGTIDsBytes
             if isLogsFirstFile, !selection.hasSkipped, start.file == replica.file, start.offset < replica.offset,
-                start.offset > BinlogDumpGTIDCommand.firstEventPosition || !request.takesPartOfFile
+                start.offset > BinlogDumpGTIDCommand.firstEventPosition || (lacksEvents && !request.takesPartOfFile)
             {
                 throw DumpFailure.beforeLog(cursor.position)
             }

@@ -41,6 +41,8 @@ struct ReplicaRequest: Sendable {
     var hasAttributes: Bool = false
     /// Whether the reader has named its first file in a way that only nodes know; see ``AmbiguousPosition``.
     var hasNodesName: Bool = false
+    /// Set if only the present upstream knows whether the place is one of its own.
+    var uncheckedPosition: AmbiguousPosition?
 
     /// Whether a FORMAT_DESCRIPTION must follow a ROTATE inside a file, too.
     ///

@@ -110,10 +110,11 @@ struct ReplicaStart {
     /// Checks an ``AmbiguousPosition`` after ``Archived`` was thrown. Blocks.
     ///
     /// - Parameter segments: those of the node's log.
+    /// - Returns: as ``AmbiguousPosition/check(in:_:_:)``.
     static func checkPlace(
         of request: ReplicaRequest, in archive: ArchiveReader, before segments: [Segment], _ snapshot: CommittedLog.Snapshot
-    ) throws {
-        guard let position = AmbiguousPosition(request, in: snapshot.state) else { return }
+    ) throws -> Bool {
+        guard let position = AmbiguousPosition(request, in: snapshot.state) else { return false }
         let recorded = try archive.recorded()
         var epochs = snapshot.state.epochs(of: segments)
         while let oldest = epochs.last, !ServedNames(oldest).areUpstreams,
@@ -121,7 +122,7 @@ struct ReplicaStart {
         {
             epochs.append(earlier.segment.startState)
         }
-        try position.check(in: epochs, snapshot) { place, epoch in
+        return try position.check(in: epochs, snapshot) { place, epoch in
             let near = try Self.segments(near: place, in: recorded, before: segments)
             return near.filter { epoch == nil || $0.startState.epoch == epoch }
         }

@@ -138,6 +138,12 @@ extension IntegrationTests {
             await second.kill()
             let unchecked = try await read(head.file, head.position)
             #expect(unchecked.status == .code(1) && unchecked.errors.contains("cannot ask the present one"), "\(unchecked)")
+
+            // When the first server returns, its own positions have only one meaning.
+            try await node.setUpstream(first)
+            try await node.waitToPull(from: first)
+            let returned = try await read(middle.file, middle.position)
+            #expect(returned.status == .code(0) && returned.text.contains("@1=4"), "\(returned)")
         }
 
         @Test("a pull is not given up for an upstream that cannot be used, unless somebody insists")

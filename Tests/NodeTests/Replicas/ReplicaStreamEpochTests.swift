@@ -216,6 +216,8 @@ import Testing
 
     // MARK: - Numbers that go on
 
+    private let otherFile = UpstreamBoundary.present(serverID: 4242, created: 1)
+
     private func dump(_ file: String, _ offset: UInt64, upstream: UpstreamBoundary = .absent) throws -> ReceivedDump {
         let client = try PortClient(PortClient.service(fixture, upstream: upstream))
         defer { client.close() }
@@ -269,7 +271,7 @@ import Testing
         try fixture.append([file.format()], beginsEpoch: true)
         file.position = end
         try fixture.append(file.transaction(3))
-        #expect(try dump("b.000002", end, upstream: .present).numbers == [3])
+        #expect(try dump("b.000002", end, upstream: otherFile).numbers == [3])
     }
 
     @Test(arguments: [FeatureLevel.five, .six])
@@ -279,17 +281,18 @@ import Testing
         try fixture.append([first.format()], beginsEpoch: true)
         let name = level == .six ? "b_kb.000004" : "e2-b.000002"
         for offset in [4, old] {
-            #expect(try dump("b.000002", offset, upstream: .present).error?.message.contains("ask for '\(name)'") == true)
+            #expect(try dump("b.000002", offset, upstream: otherFile).error?.message.contains("ask for '\(name)'") == true)
             #expect(try dump("b.000002", offset, upstream: .absent).numbers == [2])
         }
+        #expect(try dump("b.000002", 4, upstream: .unknown(reason: "it is down")).numbers == [2])
 
         var third = SourceFile("b.000003")
         try fixture.append([third.format()], beginsEpoch: true)
         third.position = 5000
         try fixture.append(third.transaction(3))
-        #expect(try dump("b.000002", old, upstream: .present).error?.message.contains("read by GTID") == true)
-        #expect(try dump("node:b.000002", old, upstream: .present).numbers == [2, 3])
-        #expect(try dump("b.000002", 4, upstream: .present).numbers == [2, 3])
+        #expect(try dump("b.000002", old, upstream: otherFile).error?.message.contains("read by GTID") == true)
+        #expect(try dump("node:b.000002", old, upstream: otherFile).numbers == [2, 3])
+        #expect(try dump("b.000002", 4, upstream: otherFile).numbers == [2, 3])
         let unchecked = try dump("b.000002", old, upstream: .unknown(reason: "it is down"))
         #expect(unchecked.numbers.isEmpty && unchecked.error?.code == .serverShutdown)
     }
