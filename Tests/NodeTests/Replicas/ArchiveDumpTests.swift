@@ -155,7 +155,7 @@ import Testing
         #expect(service.budget.archiveDumps.count == 0)
     }
 
-    @Test func `names from before and after an upgrade are found in the archive, and those of the present upstream are refused`() throws {
+    @Test func `names from before and after an upgrade are found in the archive, and those of later upstreams are refused`() throws {
         try fixture.change { $0.featureLevel = .six }
         var file = SourceFile("b.000002")
         try fixture.append([file.format()], beginsEpoch: true)
@@ -165,13 +165,15 @@ import Testing
         try archiveAndPurge()
         let service = try service()
         let firstNumbers: [(String, UInt64)] = [
-            ("b.000001", 1), ("node:b.000002", 8), ("e2-b.000001", 11), ("e2-b_kb.000001", 11), ("e2-b_kb.000002", 15),
+            ("node:b.000001", 1), ("node:b.000002", 8), ("e2-b.000001", 11), ("e2-b_kb.000001", 11), ("e2-b_kb.000002", 15),
         ]
         for (name, first) in firstNumbers {
             #expect(try dump(RecordedSessions.dump(file: name, position: 4), from: service).numbers == Array(first...15), "\(name)")
         }
         let refused = try dump(RecordedSessions.dump(file: "b.000002", position: 4), from: service)
         #expect(refused.error?.message.contains("ask for 'e2-b_kb.000002'") == true)
+        let former = try dump(RecordedSessions.dump(file: "b.000001", position: 4), from: service)
+        #expect(former.error?.message.contains("ask for 'e2-b.000001'") == true)
     }
 
     @Test func `a dump goes on with new transactions, and gives its place back`() throws {
