@@ -45,8 +45,12 @@ extension ReplicaConnection {
         let outcome = Reloadable<UpstreamBoundary?>(nil)
         let resume = suspend(context) { [self] in
             guard let answer = outcome.value else { return }
-            let refusal = position.refusal(after: answer, format: stream.cursor.formatHeader, in: service.committed.snapshot.state)
-            if let refusal { refuse(request, refusal, context) } else { start(stream, request, context) }
+            let (segment, snapshot) = (stream.cursor.segment, service.committed.snapshot)
+            wait(for: request, on: stream.cursor.isArchived ? service.workers.readArchive : service.workers.readLog, context) {
+                try position.check(answer, beginningIn: segment, snapshot)
+            } then: { [self] (_: Void) in
+                start(stream, request, context)
+            }
         }
         service.findBoundary(position.asked) { answer in
             outcome.set(answer)

@@ -63,24 +63,39 @@ struct AmbiguousPosition: Sendable {
         return asked.offset > BinlogDumpGTIDCommand.firstEventPosition
     }
 
-    /// The error for a position that is beyond the log; nil if the dump may begin.
+    /// Judges the upstream's answer about a position that is beyond the log. Blocks.
     ///
-    /// - Parameter format: the header of the FORMAT_DESCRIPTION of the file in which the dump would begin.
-    func refusal(after answer: UpstreamBoundary, format: EventHeader?, in state: LogState) -> DumpFailure? {
+    /// - Parameter segment: the one in which the dump would begin.
+    /// - Throws: ``DumpFailure`` if the dump must not begin; the errors of reading.
+    func check(_ answer: UpstreamBoundary, beginningIn segment: Segment, _ snapshot: CommittedLog.Snapshot) throws {
         switch answer {
-        case .absent: return nil
-        // The first upstream has returned, and this is the same file.
-        case .present(let serverID, let created) where serverID == format?.serverID && created == format?.timestamp: return nil
-        case .present:
-            let place = meaning(in: state).flatMap { $0.isAtOrAfter(state.binlogEnd) ? $0 : nil }
-            return refusal(at: "the present primary", whoseFileIs: place?.file)
-        // The files of the node's list must stay readable when the primary is lost.
-        case .unknown where asked.offset == BinlogDumpGTIDCommand.firstEventPosition: return nil
+        case .absent: return
+        case .present(let serverID, let created):
+            // If the first upstream has returned, this is the same file.
+            let format = try format(in: segment, through: snapshot.visibleIndex)
+            guard format.serverID != serverID || format.timestamp != created else { return }
+            let place = meaning(in: snapshot.state).flatMap { $0.isAtOrAfter(snapshot.state.binlogEnd) ? $0 : nil }
+            throw refusal(at: "the present primary", whoseFileIs: place?.file)
         case .unknown(let reason):
-            return .elsewhere(
+            // The files of the node's list must stay readable when the primary is lost.
+            guard asked.offset > BinlogDumpGTIDCommand.firstEventPosition else { return }
+            throw DumpFailure.elsewhere(
                 "The primary has changed, and this node cannot ask the present one whether the position is from its own file '\(name)'; "
                     + "try again. \(nodeAdvice) The reason: \(reason)")
         }
+    }
+
+    /// The header of the FORMAT_DESCRIPTION with which the log's file of this name begins.
+    private func format(in segment: Segment, through visible: UInt64) throws -> EventHeader {
+        var reader = SegmentReader(segment: segment)
+        var names = ServedNames(segment.startState)
+        while let entry = try reader.nextEntry(through: visible) {
+            guard entry.kind == .events, names.name(of: entry.file) == asked.file else { continue }
+            guard entry.position == BinlogDumpGTIDCommand.firstEventPosition else { break }
+            return try BinlogFiles.nextEvent(&reader)
+        }
+        let earlier = segment.startState.formatDescription
+        return try EventHeader(decoding: earlier.span.bytes)
     }
 
     private var name: String { String(decoding: asked.file, as: UTF8.self) }
@@ -161,9 +176,11 @@ extension ReplicaRequest {
     /// Replaces a second name of the first file with the name that the node lists.
     mutating func resolveFileName(in state: LogState) {
         guard var place else { return }
+        let typed = place.file
         hasNodesName = place.file.starts(with: AmbiguousPosition.nodePrefix.utf8)
         if hasNodesName { place.file.removeFirst(AmbiguousPosition.nodePrefix.utf8.count) }
         if let earlier = state.fileNumbering?.earlierFile(calledBy: place.file) { (place.file, hasNodesName) = (earlier, true) }
+        if place.file != typed, isNonBlocking, !isRegistered { typedName = typed }
         if case .position = start { start = .position(place) } else { firstPlace = place }
     }
 }

@@ -19,6 +19,8 @@ struct ReplicaPosition {
     /// The `server_id` of Kingbus.
     let serverID: UInt32
     private let wantsHeartbeatV2: Bool
+    /// See ``ReplicaRequest/typedName``.
+    private let firstFile: (listed: [UInt8]?, typed: [UInt8]?)
 
     /// - Parameter offset: a place in the file that the reader asks for.
     init(_ request: ReplicaRequest, offset: UInt64, serverID: UInt32) {
@@ -26,6 +28,7 @@ struct ReplicaPosition {
         self.serverID = serverID
         checksum = request.announcedChecksum == .crc32 ? .crc32 : .none
         wantsHeartbeatV2 = request.wantsHeartbeatV2
+        firstFile = (request.place?.file, request.typedName)
     }
 
     var place: UpstreamPosition { UpstreamPosition(file: file, offset: offset) }
@@ -33,7 +36,8 @@ struct ReplicaPosition {
     /// The ROTATE event that leads the reader to this position.
     var rotate: [UInt8] {
         var event: [UInt8] = []
-        RotateEvent.encode(fileName: file, position: offset, in: .artificial(serverID: serverID, checksum: checksum), into: &event)
+        let name = file == firstFile.listed ? firstFile.typed ?? file : file
+        RotateEvent.encode(fileName: name, position: offset, in: .artificial(serverID: serverID, checksum: checksum), into: &event)
         return event
     }
 

@@ -41,6 +41,8 @@ struct ReplicaRequest: Sendable {
     var hasAttributes: Bool = false
     /// Whether the reader has named its first file in a way that only nodes know; see ``AmbiguousPosition``.
     var hasNodesName: Bool = false
+    /// The reader's own name of its first file, if it must get that name back. `mysqlbinlog` ends without an error at any other one.
+    var typedName: [UInt8]?
     /// Set if only the present upstream knows whether the place is one of its own.
     var uncheckedPosition: AmbiguousPosition?
 
