@@ -294,7 +294,8 @@ import Testing
         #expect(try dump("node:b.000002", old, upstream: otherFile).numbers == [2, 3])
         #expect(try dump("b.000002", 4, upstream: otherFile).numbers == [2, 3])
         let unchecked = try dump("b.000002", old, upstream: .unknown(reason: "it is down"))
-        #expect(unchecked.numbers.isEmpty && unchecked.error?.code == .serverShutdown)
+        // A tool that is to try again only loses its connection.
+        #expect(unchecked.numbers.isEmpty && unchecked.error == nil)
     }
 
     @Test func `a position that the log has of the upstream is judged without asking it`() throws {
