@@ -50,7 +50,10 @@ extension Upstream {
             acknowledge()
             let isFirst = source?.epoch != contact.epoch
             source = (connection.handler.facts.serverUUID, contact.epoch)
-            if isFirst { rememberFacts() }
+            if isFirst {
+                rememberFacts()
+                publishStatus()
+            }
             pump()
         }
     }

@@ -486,8 +486,10 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     func publishStatus() {
         // Older members send no ACKs. If one of them became the leader, a primary that waits for ACKs without a limit would hang.
         let acknowledges = committed.snapshot.state.settings.featureLevel >= .three
+        let epoch = committed.snapshot.state.epoch
         shared.withLock { status in
-            if let connection, connection.hasBegun {
+            // Until the log has begun a later server's epoch, the nodes would take a position of that server for one of the first.
+            if let connection, connection.hasBegun, connection.contact.epoch <= max(epoch, 1) {
                 status.state = .running
                 status.server = connection.handler.address
                 status.failures = []

@@ -15,12 +15,21 @@ extension ReplicaConnection {
 
     /// Begins the dump, or refuses it.
     func checkPlace(of asked: ReplicaRequest, _ context: ChannelHandlerContext) {
-        let (service, state) = (service, service.committed.snapshot.state)
+        let state = service.committed.snapshot.state
         var request = asked
         request.resolveFileName(in: state)
-        guard let position = AmbiguousPosition(request, in: state) else { return findStart(of: request, context) }
-        // The reader may have been at the upstream a moment ago.
-        wait(for: request, on: { job in service.whenCaughtUp { _ in service.workers.readLog(job) } }, context) {
+        guard request.mayHaveUpstreamsName(in: state) else { return findStart(of: request, context) }
+        // The reader may have been at the upstream a moment ago, and this node may not know yet that the upstream has changed.
+        let resume = suspend(context) { [self, request] in checkMeanings(of: request, context) }
+        service.whenCaughtUp { _ in resume() }
+    }
+
+    private func checkMeanings(of request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        let service = service
+        guard let position = AmbiguousPosition(request, in: service.committed.snapshot.state) else {
+            return findStart(of: request, context)
+        }
+        wait(for: request, on: service.workers.readLog, context) {
             let snapshot = service.committed.snapshot
             let (state, segments) = (snapshot.state, service.segments.filter { $0.firstIndex <= snapshot.visibleIndex })
             // If the archive has the position, it is checked there.
@@ -32,7 +41,7 @@ extension ReplicaConnection {
                 if isSame { return false }
             }
             return position.isBeyondLog(state, from: segments.first { $0.startState.epoch == state.epoch })
-        } then: { [self, request] (isBeyondLog: Bool) in
+        } then: { [self] (isBeyondLog: Bool) in
             var request = request
             request.uncheckedPosition = isBeyondLog ? position : nil
             findStart(of: request, context)

@@ -21,9 +21,7 @@ struct AmbiguousPosition: Sendable {
 
     /// Nil if the request has no name that a later upstream could have.
     init?(_ request: ReplicaRequest, in state: LogState) {
-        guard !request.hasNodesName, let asked = request.place, !ServedNames(state).areUpstreams,
-            let base = BinlogName(asked.file)?.base, base != BinlogName(state.servedFile)?.base
-        else { return nil }
+        guard request.mayHaveUpstreamsName(in: state), !ServedNames(state).areUpstreams, let asked = request.place else { return nil }
         self.asked = asked
     }
 
@@ -173,6 +171,12 @@ extension LogState {
 }
 
 extension ReplicaRequest {
+    /// Whether the first file has a name that a MySQL server could have given it.
+    func mayHaveUpstreamsName(in state: LogState) -> Bool {
+        guard !hasNodesName, let base = place.flatMap({ BinlogName($0.file) })?.base else { return false }
+        return ServedNames(state).areUpstreams || base != BinlogName(state.servedFile)?.base
+    }
+
     /// Replaces a second name of the first file with the name that the node lists.
     mutating func resolveFileName(in state: LogState) {
         guard var place else { return }

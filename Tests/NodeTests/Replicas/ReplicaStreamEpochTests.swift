@@ -264,6 +264,21 @@ import Testing
         #expect(try dump("b.000002", old[3].position + UInt64(old[3].bytes.count)).numbers == [3, 4])
     }
 
+    @Test func `a node that has not learnt of a new upstream catches up before it judges a position`() throws {
+        let old = try fillOld(.six)[0].position
+        let service = try PortClient.service(fixture, upstream: otherFile)
+        nonisolated(unsafe) let fixture = fixture
+        service.setCatchUp { completion in
+            var first = SourceFile("b.000001")
+            #expect(throws: Never.self) { try fixture.append([first.format()], beginsEpoch: true) }
+            completion(true)
+        }
+        let client = try PortClient(service)
+        defer { client.close() }
+        let dump = try client.dump(RecordedSessions.dump(file: "b.000002", position: UInt32(old)))
+        #expect(dump.numbers.isEmpty && dump.error?.message.contains("ask for 'b_kb.000004'") == true)
+    }
+
     @Test func `a position that means the same at both servers is served`() throws {
         _ = try fillOld(.six)
         let end = fixture.state.position
