@@ -52,6 +52,9 @@ import Testing
         script.commit()
         let events = try ReadEvent.all(TemporaryFolder().undo(script, Self.undo("--changed", "price")))
         #expect(events.filter { $0.header.rowsType != nil }.map { Array($0.body.dropFirst(13)) } == [[0, 0, 2, 0, 1, 2]])
+        let folder = try TemporaryFolder()
+        let warnings = try Self.undo("--changed", "price").examine([folder.write(script.bytes)]).verdict.warnings
+        #expect(warnings.contains { $0.contains("--changed does not select all rows") }, "\(warnings)")
     }
 
     @Test("an empty --gtid is wrong usage")

@@ -249,8 +249,7 @@ extension Requirement {
         },
         variable(
             semiSyncSwitch, "ON", [.upstream: .advice],
-            "If this server is lost, so are the transactions that it had not sent yet. If this is on, commits wait until Kingbus has them. "
-                + "First upgrade all its nodes to 0.3.0 or newer."
+            "If this server is lost, so are the transactions that it had not sent yet. If this is on, commits wait until Kingbus has them."
         ) { _, facts in
             guard let settings = facts.semiSync, !settings.isEnabled else { return nil }
             var remedy = facts.setting(semiSyncSwitch, to: "ON")

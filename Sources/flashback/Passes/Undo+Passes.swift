@@ -104,7 +104,8 @@ extension Undo {
             verdict.warn("not all rows could be examined: there may be more that cannot be undone")
         }
         findings.report(
-            to: &verdict, after: preflight.planner.runs?.undoneUnitCount ?? 0, hasConditions: !rows.conditions.isEmpty)
+            to: &verdict, after: preflight.planner.runs?.undoneUnitCount ?? 0,
+            selectedBy: rows.conditions.isEmpty ? nil : rows.conditionOptions)
         // A row image without the column was refused before.
         if rows.sightings.hasIncompleteRows, verdict.blockerCount == 0, let input = plan.inputs.first {
             verdict.add(

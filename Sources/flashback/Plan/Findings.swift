@@ -71,8 +71,8 @@ final class Findings: @unchecked Sendable {
     ///
     /// - Parameters:
     ///   - undoneCount: the number of work units, from the first one, that earlier runs have undone. Their blockers do not matter.
-    ///   - hasConditions: Whether `--where` is used. The planner does not count transactions and events then.
-    func report(to verdict: inout Verdict, after undoneCount: Int, hasConditions: Bool) {
+    ///   - options: those that select rows by their values; nil for none. With them, the planner counts no transactions and events.
+    func report(to verdict: inout Verdict, after undoneCount: Int, selectedBy options: String?) {
         let undone = undoneCount > 0 && undoneCount <= unitEnds.count ? unitEnds[undoneCount - 1] : (0, 0)
         // The planner has already reported the obstacles that it found in the heads of events.
         let known = Set(verdict.blockers)
@@ -83,13 +83,13 @@ final class Findings: @unchecked Sendable {
                     file: place?.path ?? "", position: place?.offset ?? 0, reason: "\(untoldCount - undone.1) rows of the kinds above"))
         }
         for warning in warnings { verdict.warn(warning) }
-        guard hasConditions else { return }
+        guard let options else { return }
         verdict.transactionCount = transactionCount
         verdict.rowEventCount = eventCount
-        if eventCount == 0 { verdict.warn("no row matches --where") }
+        if eventCount == 0 { verdict.warn("no row matches \(options)") }
         if eventCount > 0, !keptTables.isEmpty {
-            verdict.warn(
-                "only some of the changes are undone: --where does not select all rows of \(keptTables.sorted().joined(separator: ", "))")
+            let tables = keptTables.sorted().joined(separator: ", ")
+            verdict.warn("only some of the changes are undone: \(options) does not select all rows of \(tables)")
         }
     }
 }

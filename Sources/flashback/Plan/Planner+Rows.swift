@@ -237,6 +237,7 @@ extension Planner {
         }
         guard let (_, name) = isUnknown else { return nil }
         return Obstacle(
-            reason: "a change of \(table.name) does not hold `\(name)`, which --where needs: binlog_row_image was not FULL")
+            reason: "a change of \(table.name) does not hold `\(name)`, which \(options.rows.conditionOptions) needs: "
+                + "binlog_row_image was not FULL")
     }
 }

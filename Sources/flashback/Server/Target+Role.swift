@@ -24,8 +24,9 @@ extension Target {
                 .failure, file: name,
                 "the server is a \(isReadOnly ? "read-only " : "")replica of \(field("Source_Host", "Master_Host")):"
                     + field("Source_Port", "Master_Port"),
-                hint: "run the same command at the primary; to change only this server, add --disable-log-bin; if the application writes "
-                    + "here, stop its replication first\(isReadOnly ? ", and turn read_only off" : "")")
+                hint: "run the same command at the primary (kingbus-ctl primary names it); to change only this server, add "
+                    + "--disable-log-bin; if the application writes here, stop its replication first"
+                    + (isReadOnly ? ", and turn read_only off" : ""))
         }
         if !connection.isMariaDB, flags.text(row: 0, column: 1) == "1" {
             throw ToolError(.failure, file: name, "the server is read-only (super_read_only)", hint: "run the same command at the primary")

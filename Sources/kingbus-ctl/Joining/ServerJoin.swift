@@ -9,6 +9,7 @@ import LogFormat
 ///     try await join.run()
 struct ServerJoin {
     private static let pollInterval = Duration.milliseconds(100)
+    private static let semiSyncTime = Duration.seconds(10)
 
     let addition: ServerAddition
     let client: AdminClient
@@ -37,6 +38,16 @@ struct ServerJoin {
         _ = try await client.insist(path, request)
         if try await client.get("/v1/servers").decoded(ServersAnswer.self).servers.isEmpty { try await readBinlogs() }
         return try await client.insist("/v1/servers", addition)
+    }
+
+    /// Waits at most ``semiSyncTime`` until the commits of the registered primary wait for the cluster.
+    func waitForSemiSync() async {
+        let deadline = ContinuousClock.now + Self.semiSyncTime
+        while .now < deadline, let status = try? await client.get("/v1/status").decoded(StatusAnswer.self),
+            [.connecting, .running].contains(status.upstream.state), !status.upstream.semiSync
+        {
+            try? await Task.sleep(for: Self.pollInterval)
+        }
     }
 
     /// Installs the plugin with which a registered server gives a copy.

@@ -46,7 +46,7 @@ struct StatusText {
         let upstream = status.upstream
         guard let host = upstream.host, !host.isEmpty else {
             if let reason = upstream.reason { return [("upstream", "\(upstream.state): \(reason)")] }
-            return [("upstream", "none; set one with: kingbus-ctl upstream set mysql://user@host:3306")]
+            return [("upstream", "none; run kingbus-ctl apply FILE, or kingbus-ctl upstream set URL")]
         }
         var words = ["\(upstream.state), \(upstream.port.map { "\(HostPort(host: host, port: $0))" } ?? "\(host):\(Wording.absent)")"]
         // Without a connection, the node does not know whether commits wait for it.

@@ -139,6 +139,7 @@ extension IntegrationTests {
             try await servers[0].execute("CREATE DATABASE shop")
             try await eventually("the node to read") { try await control("status").contains("running, \(address(servers[0].port))") }
             try await control("servers", "add", "db1", url(servers[0]), "--password-file", password)
+            #expect(try await servers[0].value("SELECT @@rpl_semi_sync_source_enabled") == "1")
             for server in servers { try await control("attach", url(server), "--run", "--replica-password-file", password) }
             try await control("servers", "add", "db2", url(servers[1]), "--password-file", password)
             let settings = "SELECT ssl_allowed, tls_version FROM performance_schema.replication_connection_configuration"
