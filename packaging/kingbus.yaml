@@ -31,12 +31,8 @@ data-dir: /var/lib/kingbus
 #admin-tls-key: /etc/kingbus/n1.key
 #admin-token-file: /etc/kingbus/token
 
-# Where the node runs, named as with kingbus-ctl servers add --zone. A node in the primary's zone leads.
-#zone: east
-
 # A program that the leader runs before and after each change of the MySQL primary. Set it on all nodes.
 #failover-hook: /usr/local/bin/kingbus-hook
-#failover-hook-timeout: 10s
 
 # One JSON object for each log line.
 #log-format: json
