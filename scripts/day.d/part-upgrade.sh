@@ -2,16 +2,16 @@
 # shellcheck shell=bash
 
 upgrade_part() {
-    local machine leader primary pattern old
+    local machine leader primary pattern old level
     [ -n "$older_package" ] || return 0
     old=$(dpkg-deb --field "$older_package" Version)
     say "A new cluster of release $old"
     primary=$(<"$folder/primary")
-    sql "$primary" "SET PERSIST rpl_semi_sync_source_enabled = OFF"
     for machine in "${nodes[@]}"; do
         inline "$machine" docs/install.md "sudo apt purge kingbus"
         on "$machine" sh -c 'rm /home/admin/kingbus_*.deb'
     done
+    sql "$primary" "SET PERSIST rpl_semi_sync_source_enabled = OFF"
     package=$older_package install_on "${nodes[@]}"
     for machine in "${nodes[@]}"; do
         on "$machine" sh -c 'rm /home/admin/kingbus_*.deb'
@@ -28,6 +28,7 @@ upgrade_part() {
 
     say "Upgrade one node after the other, the leader last"
     leader=kb$(cluster_status | awk '/^leader/ { print $2 }' | tr -dc 0-9)
+    level=$(feature_level)
     # As in the example, with other releases and nodes.
     pattern=$(taken docs/cluster.md Upgrade | sed -E "s/ +/ +/; s/\(.*\)/\\\\($old, .*\\\\)/; s/level [0-9]+/level [0-9]+/; s/n3/.*/")
     for machine in $(printf '%s\n' "${nodes[@]}" | grep -vx "$leader") "$leader"; do
@@ -36,8 +37,11 @@ upgrade_part() {
         run_lines desk "kingbus-ctl status --admin https://$machine:8707"
         [ "$machine" = "$leader" ] || prints "$pattern"
     done
-    wait_for 30 "all nodes to run the new release" is_upgraded
+    wait_for 30 "the new release and its feature level" is_upgraded "$level"
     check
 }
 
-is_upgraded() { cluster_status | grep -E "^version +$(dpkg-deb --field "$package" Version), feature level [0-9]+$"; }
+feature_level() { cluster_status | sed -En 's/^version .*feature level ([0-9]+).*/\1/p'; }
+
+# is_upgraded FORMER_LEVEL
+is_upgraded() { cluster_status | grep -E "^version +$(dpkg-deb --field "$package" Version)," && (($(feature_level) > $1)); }
