@@ -20,13 +20,22 @@ struct ArchiveCommand: AsyncParsableCommand {
                 """
         )
 
+        /// After `archive set` or an election, a follower knows the state only with the leader's next report.
+        private static let reportTime = Duration.seconds(3)
+
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let answer = try await client.get("/v1/archive")
-            let archive = try answer.decoded(ArchiveAnswer.self)
-            try print(answer) { archive.text }
-            return archive.needsAttention ? .degraded : .success
+            let deadline = ContinuousClock.now + Self.reportTime
+            while true {
+                let answer = try await client.get("/v1/archive")
+                let archive = try answer.decoded(ArchiveAnswer.self)
+                guard archive.state == .unknown, .now < deadline else {
+                    try print(answer) { archive.text }
+                    return archive.needsAttention ? .degraded : .success
+                }
+                try? await Task.sleep(for: .milliseconds(100))
+            }
         }
     }
 

@@ -78,7 +78,7 @@ struct ClusterAccess: Hashable {
         var error = error
         if isTokenWithheld, error.code == .notPermitted {
             error.hint = "the token of ctl.yaml is sent only to the addresses in that file; add this one there, or use --token-file"
-        } else if error.code == .unreachable, let first = knownNames.first {
+        } else if error.hint == AdminClient.noAnswer([]).hint, let first = knownNames.first {
             let others = knownNames.count > 1 ? "; known are \(Wording.list(knownNames))" : ""
             error.hint = "name the cluster, as in kingbus-ctl -c \(first)\(others)"
         }

@@ -183,7 +183,7 @@ struct ApplyPlan {
             // The file may set the limit that the leader misses.
             let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
             warnings += plan.warnings.filter { !hasLimit || !$0.contains("retention") }
-            add(changes.map { "\(name): \($0)" }) { () throws(ClusterError) in try await join.run() }
+            add(changes.map { "\(name): \($0)" }) { () throws(ClusterError) in try await join.waitForSemiSync(after: join.run()) }
         }
         let others = present.servers.filter { server in !wanted.contains { $0.addition.name == server.name } }
         if prunes, let primary = others.first(where: { $0.name == present.primary.server }) {

@@ -40,14 +40,19 @@ struct ServerJoin {
         return try await client.insist("/v1/servers", addition)
     }
 
-    /// Waits at most ``semiSyncTime`` until the commits of the registered primary wait for the cluster.
-    func waitForSemiSync() async {
+    /// If the server is the primary, waits until its commits wait for the cluster. After ``semiSyncTime``, it reports that they do not.
+    ///
+    /// - Parameter answer: the answer to the registration.
+    func waitForSemiSync(after answer: AdminClient.Answer) async throws(ClusterError) {
+        guard try answer.decoded(ServersAnswer.self).primary.server == addition.name else { return }
         let deadline = ContinuousClock.now + Self.semiSyncTime
-        while .now < deadline, let status = try? await client.get("/v1/status").decoded(StatusAnswer.self),
-            [.connecting, .running].contains(status.upstream.state), !status.upstream.semiSync
-        {
+        while .now < deadline {
+            let upstream = try? await client.get("/v1/status").decoded(StatusAnswer.self).upstream
+            if upstream?.semiSync == true { return }
+            if upstream?.state == .stopped || upstream?.state == .blocked { break }
             try? await Task.sleep(for: Self.pollInterval)
         }
+        report("the cluster does not confirm the commits of \(addition.name) yet; see kingbus-ctl status")
     }
 
     /// Installs the plugin with which a registered server gives a copy.

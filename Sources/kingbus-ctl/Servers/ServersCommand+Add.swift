@@ -80,7 +80,7 @@ extension ServersCommand {
             addition.zone = zone
             let join = ServerJoin(addition: addition, client: client, report: report)
             guard let answer = clone ? try await copy(join) : try await add(join) else { return .success }
-            if try answer.decoded(ServersAnswer.self).primary.server == name { await join.waitForSemiSync() }
+            try await join.waitForSemiSync(after: answer)
             try print(answer) { () throws(ClusterError) in
                 let problems = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.problems ?? []
                 return "\(name) is registered\n" + problems.map { "to do: \($0)\n" }.joined()
