@@ -132,9 +132,11 @@ import Testing
         let folder = try TemporaryFolder()
         let environment = Environment(variables: ["XDG_CONFIG_HOME": folder.path(".")])
         #expect(KnownClusters(environment).add("shop", ClusterAccess(endpoints: ["https://kb1:8707"])) == nil)
-        let silence = ClusterError(.unreachable, "no node answers")
+        let silence = AdminClient.noAnswer([])
         let unnamed = try ClusterAccess(try ConnectionOptions.parse([]), environment: environment)
         #expect(unnamed.endpoints == [AdminClient.defaultEndpoint] && unnamed.explained(silence).hint?.contains("-c shop") == true)
+        let deadServer = ClusterError(.unreachable, "db1 does not answer")
+        #expect(unnamed.explained(deadServer) == deadServer)
         for options in [["-c", "shop"], ["--admin", "http://other:1"]] {
             #expect(try ClusterAccess(try ConnectionOptions.parse(options), environment: environment).explained(silence) == silence)
         }
