@@ -57,6 +57,7 @@ package struct AdminServer: Service {
     let logger: Logger
     /// Called once, with the address that the server listens on.
     var onListening: @Sendable (HostPort) async -> Void
+    var firstRequestTimeout: TimeAmount = AdminLimits.firstRequestTimeout
     private let connections: ConnectionBudget
     private let access: AccessMiddleware
     /// The node's operations; nil until there are routes.
@@ -106,7 +107,9 @@ package struct AdminServer: Service {
         }
         let plain = HTTPServerBuilder.http1(
             configuration: .init(
-                additionalChannelHandlers: [AdmissionHandler(connections), HTTP1Conventions.Installer(), LargeHeadHandler()],
+                additionalChannelHandlers: [
+                    AdmissionHandler(connections, timeout: firstRequestTimeout), HTTP1Conventions.Installer(), LargeHeadHandler(),
+                ],
                 idleTimeout: AdminLimits.idleTimeout,
                 httpDecoderConfiguration: .init(
                     maxHeaderFieldSize: AdminLimits.maxHeadBytes, maxHeaderListSize: AdminLimits.maxHeadBytes,

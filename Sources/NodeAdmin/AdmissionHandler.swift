@@ -8,14 +8,18 @@ final class AdmissionHandler: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = HTTPRequestPart
 
     private let connections: ConnectionBudget
+    private let timeout: TimeAmount
     private var deadline: Scheduled<Void>?
 
-    init(_ connections: ConnectionBudget) { self.connections = connections }
+    init(_ connections: ConnectionBudget, timeout: TimeAmount) {
+        self.connections = connections
+        self.timeout = timeout
+    }
 
     func handlerAdded(context: ChannelHandlerContext) {
         let channel = context.channel
         guard connections.admit(channel) else { return channel.closeAtOnce() }
-        deadline = context.eventLoop.scheduleTask(in: AdminLimits.firstRequestTimeout) { channel.closeAtOnce() }
+        deadline = context.eventLoop.scheduleTask(in: timeout) { channel.closeAtOnce() }
     }
 
     func handlerRemoved(context: ChannelHandlerContext) { deadline?.cancel() }

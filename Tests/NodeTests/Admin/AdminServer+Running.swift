@@ -1,5 +1,6 @@
 import Common
 import Logging
+import NIOCore
 import ServiceLifecycle
 import Testing
 
@@ -11,6 +12,8 @@ extension AdminServer {
         let (bound, continuation) = AsyncStream.makeStream(of: HostPort.self)
         var server = self
         server.onListening = { continuation.yield($0) }
+        // Beside a thousand other tests, the client's task can wait for a thread longer than a node waits for a request.
+        server.firstRequestTimeout = .hours(1)
         let reporting = server
         let group = ServiceGroup(configuration: .init(services: [reporting], logger: AdminFixture.logger))
         try await withThrowingTaskGroup(of: Void.self) { tasks in

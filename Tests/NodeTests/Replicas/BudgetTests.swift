@@ -138,7 +138,7 @@ import Testing
     @Test func `clients with a token cannot take the admin port's last places`() throws {
         let (budget, loop) = (AdminLimits.budget(limit: 8), EmbeddedEventLoop())
         let channels = try (0..<12).map { _ in
-            let channel = EmbeddedChannel(handler: AdmissionHandler(budget), loop: loop)
+            let channel = EmbeddedChannel(handler: AdmissionHandler(budget, timeout: AdminLimits.firstRequestTimeout), loop: loop)
             channel.connect(to: try SocketAddress(ipAddress: "10.0.0.9", port: 4000), promise: nil)
             budget.keep(channel)
             return channel
