@@ -1,5 +1,4 @@
 import Foundation
-import FoundationNetworking
 import Glibc
 import TestSupport
 import Testing
@@ -20,10 +19,9 @@ private struct Browser: Sendable {
         let driver = try ChildProcess(executable, arguments)
         let flags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"]
         let options: [String: Any] = ["capabilities": ["alwaysMatch": ["goog:chromeOptions": ["args": flags]]]]
-        try await eventually("the browser to start") {
-            browser.session = (try await browser.post("/session", options) as? [String: Any])?["sessionId"] as? String ?? ""
-            return !browser.session.isEmpty
-        }
+        try await eventually("the driver to start") { [browser] in try await browser.request("GET", "/status") != nil }
+        let session = try await browser.post("/session", options)
+        browser.session = try #require((session as? [String: Any])?["sessionId"] as? String, "\(session ?? "")")
         let result: Result<Void, any Error>
         do {
             _ = try await browser.post("/session/\(browser.session)/url", ["url": address])
@@ -57,17 +55,12 @@ private struct Browser: Sendable {
     }
 
     private func post(_ path: String, _ body: [String: Any]) async throws -> Any? {
-        let json = try JSONSerialization.data(withJSONObject: body)
-        let answer: Data
-        if let space {
-            answer = try NamespaceClient(in: space, port: port).request("POST", path, String(decoding: json, as: UTF8.self)).body
-        } else {
-            guard let url = URL(string: "http://127.0.0.1:\(port)\(path)") else { throw CommandFailed(description: "\(path) is no path") }
-            var request = URLRequest(url: url, timeoutInterval: 60)
-            request.httpMethod = "POST"
-            request.httpBody = json
-            answer = try await URLSession.shared.data(for: request).0
-        }
+        try await request("POST", path, String(decoding: JSONSerialization.data(withJSONObject: body), as: UTF8.self))
+    }
+
+    /// URLSession fails at chromedriver's headers.
+    private func request(_ method: String, _ path: String, _ json: String? = nil) async throws -> Any? {
+        let answer = try await onThread { try NamespaceClient(in: space, port: port, withinSeconds: 60).request(method, path, json).body }
         return (try JSONSerialization.jsonObject(with: answer) as? [String: Any])?["value"]
     }
 }

@@ -1,15 +1,15 @@
 import Foundation
 import Glibc
 
-/// A blocking HTTP client of a server on 127.0.0.1 inside a namespace. It keeps its connection, and makes a new one after an error.
+/// A blocking HTTP client of a server on 127.0.0.1, also inside a namespace. It keeps its connection, and makes a new one after an error.
 final class NamespaceClient {
-    private let space: NetworkNamespace
+    private let space: NetworkNamespace?
     private let port: UInt16
     private let seconds: Int
     private var connection: Int32?
 
     /// - Parameter seconds: how long it waits for the server each time.
-    init(in space: NetworkNamespace, port: Int, withinSeconds seconds: Int = 10) {
+    init(in space: NetworkNamespace?, port: Int, withinSeconds seconds: Int = 10) {
         self.space = space
         self.port = UInt16(port)
         self.seconds = seconds
@@ -36,7 +36,7 @@ final class NamespaceClient {
     }
 
     private func connect() throws -> Int32 {
-        let descriptor = try space.inside { socket(AF_INET, tcpSocket, 0) }
+        let descriptor = try space?.inside { socket(AF_INET, tcpSocket, 0) } ?? socket(AF_INET, tcpSocket, 0)
         connection = descriptor
         var limit = timeval(tv_sec: seconds, tv_usec: 0)
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
