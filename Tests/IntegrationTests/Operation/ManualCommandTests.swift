@@ -85,10 +85,7 @@ extension IntegrationTests {
         @Test("the commands of binlog-inspect.md and flashback.md do what the pages say")
         func tools() async throws {
             // `RepairCommandTests` runs the dialogue with which flashback.md begins.
-            // A line that begins with a time is a sample of the output.
-            let lines =
-                try Self.code(in: "binlog-inspect").filter { $0.first?.isNumber != true }
-                + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
+            let lines = try Self.code(in: "binlog-inspect") + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
             let commands = lines.map { $0.components(separatedBy: "  #")[0].trimmingCharacters(in: .whitespaces) }
             // A command that is new in a page, or was changed there, needs its example above.
             try #require(commands == Self.examples.map(\.command))
@@ -107,15 +104,15 @@ extension IntegrationTests {
             }
         }
 
-        /// The lines of a page's code blocks, which are indented or between fences.
+        /// The lines of a page's indented code blocks. Blocks between fences are samples of the output.
         private static func code(in page: String) throws -> [String] {
             var isFenced = false
             var lines: [String] = []
             for line in try String(contentsOfFile: "\(Repository.root)/docs/\(page).md", encoding: .utf8).split(separator: "\n") {
                 if line.hasPrefix("```") {
                     isFenced.toggle()
-                } else if isFenced || line.hasPrefix("    ") {
-                    lines.append(String(line.dropFirst(isFenced ? 0 : 4)))
+                } else if !isFenced, line.hasPrefix("    ") {
+                    lines.append(String(line.dropFirst(4)))
                 }
             }
             return lines
