@@ -112,7 +112,7 @@ extension IntegrationTests {
         func userLimit() async throws {
             let node = try await NodeProcess.start(upstreamPort: nil, flags: ["--max-user-connections", "2"])
             let account = MySQLServer.Account()
-            let crowd = try await hold(["stall", "\(node.mysqlPort)", account.name, account.password, "plain", "2", "0"], in: node.folder)
+            let crowd = try await hold(["idle", "\(node.mysqlPort)", account.name, account.password, "2"], in: node.folder)
             let result = try await Command.run(
                 try await RealServers.program("mysql"),
                 ["--host=127.0.0.1", "--port=\(node.mysqlPort)", "--user=\(account.name)", "--password=\(account.password)", "-eDO 1"])

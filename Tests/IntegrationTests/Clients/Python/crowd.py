@@ -2,6 +2,7 @@
 
     crowd.py stall PORT USER PASSWORD KIND COUNT BYTES   readers take BYTES of a dump and then nothing, until the process is ended
     crowd.py read PORT USER PASSWORD KIND BYTES          prints the seconds that one reader needs for BYTES of a dump
+    crowd.py idle PORT USER PASSWORD COUNT               clients log in and send nothing more, until the process is ended
     crowd.py silent PORT COUNT                           connections that send nothing, until the process is ended
     crowd.py probe PORT KIND COUNT                       prints the seconds that /readyz needs beside COUNT unfinished requests
 
@@ -45,8 +46,7 @@ def packet(payload, sequence=0):
     return struct.pack("<I", len(payload) | sequence << 24) + payload
 
 
-def dump(port, user, password, kind, server_id):
-    kinds = kind.split("+")
+def log_in(port, user, password, kinds):
     connection = connect(port)
     greeting = receive(connection)
     start = greeting.index(0) + 5
@@ -62,6 +62,12 @@ def dump(port, user, password, kind, server_id):
     connection.sendall(packet(head + user.encode() + b"\0\x20" + proof + b"caching_sha2_password\0" + level, 1 + ("tls" in kinds)))
     while receive(connection)[0] != 0:
         pass
+    return connection
+
+
+def dump(port, user, password, kind, server_id):
+    kinds = kind.split("+")
+    connection = log_in(port, user, password, kinds)
     settings = b"\3SET @source_binlog_checksum = 'CRC32', net_write_timeout = 600"
     for command in packet(settings), packet(b"\x1e" + struct.pack("<HIIQIQ", 4, server_id, 0, 4, 8, 0)):
         is_compressed = "zlib" in kinds or "zstd" in kinds
@@ -86,10 +92,17 @@ def read(port, user, password, kind, byte_count):
     print(time.monotonic() - start)
 
 
-def silent(port, count):
-    connections = [connect(port) for _ in range(int(count))]
+def hold(connections):
     print("ready" if connections else "none", flush=True)
     signal.pause()
+
+
+def idle(port, user, password, count):
+    hold([log_in(port, user, password, ["plain"]) for _ in range(int(count))])
+
+
+def silent(port, count):
+    hold([connect(port) for _ in range(int(count))])
 
 
 def probe(port, kind, count):
@@ -110,4 +123,4 @@ def probe(port, kind, count):
 
 most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-{"stall": stall, "read": read, "silent": silent, "probe": probe}[sys.argv[1]](*sys.argv[2:])
+{"stall": stall, "read": read, "idle": idle, "silent": silent, "probe": probe}[sys.argv[1]](*sys.argv[2:])
