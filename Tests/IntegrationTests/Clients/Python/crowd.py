@@ -110,10 +110,12 @@ def probe(port, kind, count):
         return TLS.wrap_socket(connect(port)) if kind == "tls" else connect(port)
 
     unfinished = []
-    for number in range(int(count)):
-        # A third sends nothing, a third half a head, and a third a head without its body.
-        unfinished.append(client() if number % 3 else connect(port))
-        unfinished[-1].sendall([b"", b"GET /readyz HTTP/1.1\r\nHo", b"GET /readyz HTTP/1.1\r\nContent-Length: 9\r\n\r\n"][number % 3])
+    # A third sends a head without its body, a third half a head, and a third nothing. Without a whole head a connection lasts only seconds, and
+    # handshakes are slow on a busy machine; so this is the order in which most are open at the end.
+    for text in b"GET /readyz HTTP/1.1\r\nContent-Length: 9\r\n\r\n", b"GET /readyz HTTP/1.1\r\nHo", b"":
+        for _ in range(int(count) // 3):
+            unfinished.append(client() if text else connect(port))
+            unfinished[-1].sendall(text)
     start = time.monotonic()
     check = client()
     check.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
