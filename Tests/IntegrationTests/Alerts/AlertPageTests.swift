@@ -87,7 +87,7 @@ extension IntegrationTests.AlertRules {
 
             servers["replica"].signal(SIGSTOP)
             try await servers.write(rows: 24, secondsAgo: 60)
-            try await page.expect("The replica repl@127.0.0.1 is")
+            try await page.expect("The replica reports (server_id")
             servers["replica"].signal(SIGCONT)
         }
     }
