@@ -41,7 +41,7 @@ struct SurplusExamination {
 
     mutating func beginFile() { (fileNumber, current, fileHasShared, order) = (fileNumber + 1, nil, false, CommitOrder()) }
 
-    /// Takes in the next event of a dump that has only the transactions in question.
+    /// Takes in the next event of a dump of the transactions in question. It may also have others, which the server has committed meanwhile.
     ///
     /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
     mutating func take(_ event: RawSpan) throws(CodecError) {
@@ -50,14 +50,15 @@ struct SurplusExamination {
         case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
         case .previousGTIDs: fileHasShared = try !shared.isSubset(of: PreviousGTIDsEvent(decoding: event, checksum: checksum).gtidSet())
         case .gtid, .gtidTagged:
-            current = try GTIDEvent(decoding: event, checksum: checksum).gtid
+            current = try GTIDEvent(decoding: event, checksum: checksum).gtid.flatMap { surplus.contains($0) ? $0 : nil }
             if let current { seen.insert(current) }
         case .stop: if firstFile == fileNumber { object("it was shut down while commits waited") }
         case .rotate: if firstFile == fileNumber { object("their commits have ended there") }
         case .xid, .ignorable, .rowsQuery: break
         case .query, .transactionPayload:
+            guard let current else { return }
             let statement = try StatementHead(of: event, checksum: checksum)
-            if let statement, let current { order.take(statement, of: current) }
+            if let statement { order.take(statement, of: current) }
             if order.reported != nil { object("a client has committed again after one of them") }
             if statement == nil { object("the connection of a compressed transaction is not known") }
             if header.type == .transactionPayload || statement?.isHarmless != true { noteChange() }

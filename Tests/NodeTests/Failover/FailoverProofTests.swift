@@ -94,6 +94,13 @@ import Testing
         arguments: [
             ([.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert), .file(after: 12)], nil),
             ([.file(after: 10), .statement(11, thread: 1, "FLUSH PRIVILEGES"), .statement(12, thread: 1, "BEGIN")], nil),
+            // A replica goes on applying while it is examined.
+            (
+                [
+                    .file(after: 5), .statement(11, thread: 1, "FLUSH PRIVILEGES"), .statement(12, thread: 1, "BEGIN"),
+                    .statement(13, thread: 2, insert), .payload(14, thread: 2),
+                ], nil
+            ),
             (
                 [.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert), .stop, .file(after: 12)],
                 "shut down"
