@@ -57,6 +57,7 @@ package struct AdminServer: Service {
     let logger: Logger
     /// Called once, with the address that the server listens on.
     var onListening: @Sendable (HostPort) async -> Void
+    /// A connection is closed if the head of its first request has not arrived after this time.
     var firstRequestTimeout: TimeAmount = AdminLimits.firstRequestTimeout
     private let connections: ConnectionBudget
     private let access: AccessMiddleware
