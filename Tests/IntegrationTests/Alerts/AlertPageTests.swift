@@ -84,6 +84,8 @@ extension IntegrationTests.AlertRules {
             try await servers.write(rows: 1, secondsAgo: 0)
             try await page.expect("no answer from its disk for")
             try servers.disk.end(others[1].name)
+            // The replica may read from that node. If it stopped inside the new row, its lag would be the age of that row.
+            try await servers.settleAlerts()
 
             servers["replica"].signal(SIGSTOP)
             try await servers.write(rows: 24, secondsAgo: 60)
