@@ -168,7 +168,7 @@ extension Flashback {
 
     private func refuse(_ verdict: Verdict) -> ExitCode {
         logLine(verdict)
-        if verdict.outcome == .irreversible { logLine(.error, "nothing was changed. \(RepairText.backupAdvice)") }
+        if verdict.outcome == .irreversible { logLine(.error, RepairText.refusal(verdict)) }
         return ExitCode(verdict.outcome)
     }
 }

@@ -38,16 +38,22 @@ enum RepairText {
         return lines + ["Correct them by hand\(advice)."]
     }
 
-    /// The statements among the selected transactions that no repair can undo, and the way on; empty if there are none.
+    /// The selected statements that may be the accident and that no repair can undo, and the way on; empty if there are none.
     static func statements(_ verdict: Verdict) -> [String] {
-        let statements = verdict.blockers.filter { !$0.isOfRows }
+        let statements = verdict.blockers.filter { !$0.isOfRows && !$0.onlyCreates }
         guard !statements.isEmpty else { return [] }
         let shown = statements.suffix(maxStatements).map { "    \($0.gtid ?? "\($0.file) at byte \($0.position)"): \($0.reason)".onOneLine }
         let more = statements.count > shown.count ? ["    and \(statements.count - shown.count) earlier ones"] : []
         return ["Not in the list, because flashback cannot undo it:"] + shown + more + [backupAdvice]
     }
 
-    static let backupAdvice =
+    /// The last line if a selected transaction cannot be undone.
+    static func refusal(_ verdict: Verdict) -> String {
+        let onlyCreates = verdict.blockers.count(where: \.onlyCreates) == verdict.blockerCount
+        return "nothing was changed. " + (onlyCreates ? "To leave out CREATE statements, add --type insert,update,delete." : backupAdvice)
+    }
+
+    private static let backupAdvice =
         "If that is the accident, kingbus-ctl restore TABLE --before GTID brings the table back from a backup; see recovery.md."
     private static let maxStatements = 5
 }

@@ -96,6 +96,20 @@ import ToolArguments
         #expect(note.contains("DROP TABLE other") && note.contains("kingbus-ctl restore"))
     }
 
+    @Test(
+        "a backup is advised only for a statement that can destroy data",
+        arguments: [("CREATE TABLE t (id INT)", false), ("create database d", false), ("CREATE OR REPLACE TABLE t (id INT)", true)])
+    func backupAdvice(statement: String, isAdvised: Bool) throws {
+        var script = BinlogScript()
+        script.gtid()
+        script.query(statement)
+        let folder = try TemporaryFolder()
+        let verdict = try Undo(output: .binlog).examine([folder.write(script.bytes)]).verdict
+        #expect(verdict.outcome == .irreversible)
+        #expect(RepairText.statements(verdict).isEmpty != isAdvised)
+        #expect(RepairText.refusal(verdict).contains("kingbus-ctl restore") == isAdvised)
+    }
+
     @Test("answers are numbers, ranges, all or nothing")
     func answers() {
         func answer(_ text: String) -> Console.Answer? { Console.Answer(text, lineCount: 5) }

@@ -27,7 +27,10 @@ extension Planner {
             switch try StatementReach(of: query, kind, options) {
             case .otherTables(let assumption): leaveOut(query, assuming: assumption, at: offset, input)
             case .selectedTables(let advice):
-                block(at: offset, input, "\(kind == .ddl ? "DDL" : "a statement without row images"): \(query.excerpt)\(advice)")
+                let words = StatementWords(query.query)
+                block(
+                    at: offset, input, "\(kind == .ddl ? "DDL" : "a statement without row images"): \(query.excerpt)\(advice)",
+                    onlyCreates: words.first == "CREATE" && words[1] != "OR")
             }
         }
     }

@@ -124,7 +124,7 @@ struct Planner: ~Copyable {
 
     /// Adds a reason why the transaction cannot be undone. If the transaction is kept, the reason only matters for undone changes before
     /// it.
-    mutating func block(at offset: UInt64, _ input: PlannedInput, _ reason: String, needsSchema: Bool = false) {
+    mutating func block(at offset: UInt64, _ input: PlannedInput, _ reason: String, needsSchema: Bool = false, onlyCreates: Bool = false) {
         guard !transaction.isKept else {
             noteKeptChange(at: offset, input)
             if options.mustBeTail, !transaction.isLater, !undone.isEmpty {
@@ -140,7 +140,7 @@ struct Planner: ~Copyable {
         verdict.add(
             Verdict.Blocker(
                 gtid: transaction.name, file: input.path, position: offset, reason: reason, needsSchema: needsSchema,
-                isOfRows: transaction.hasRows))
+                isOfRows: transaction.hasRows, onlyCreates: onlyCreates))
     }
 
     /// The place of an event and the GTID of its transaction, as text for messages.

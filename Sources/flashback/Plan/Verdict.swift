@@ -12,6 +12,8 @@ struct Verdict: Sendable {
         var needsSchema = false
         /// Whether rows of the transaction are undone. An earlier run may have done that already.
         var isOfRows = false
+        /// Whether it is a CREATE that replaces nothing. It has destroyed no data, so a backup does not help.
+        var onlyCreates = false
     }
 
     /// How many blockers there are.

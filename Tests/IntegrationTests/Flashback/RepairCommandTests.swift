@@ -97,10 +97,11 @@ extension IntegrationTests {
         @Test("without GTIDs the choice becomes positions, and DDL that is not chosen does not prevent it")
         func positions() async throws {
             let shop = try await Shop(options: ["--gtid-mode=OFF"])
-            try await shop.server.execute("CREATE TABLE shop.other (id INT PRIMARY KEY)")
+            try await shop.server.execute("CREATE TABLE shop.other (id INT PRIMARY KEY); DROP TABLE shop.other")
             let plan = try await shop.run("flashback --repair mysql://admin@db1 --since -15m")
             #expect(
-                plan.status == .code(64) && plan.text.contains("CREATE TABLE") && plan.text.contains("kingbus-ctl restore"), "\(plan.text)")
+                plan.status == .code(64) && plan.text.contains("DROP TABLE") && plan.text.contains("kingbus-ctl restore"), "\(plan.text)")
+            #expect(!plan.text.contains("CREATE TABLE"))
             let command = try Self.printedCommand(in: plan.text)
             let result = try await shop.run(command)
             #expect(command.contains("--start-position") && result.status == .code(5), "\(command)\n\(result.text)")
