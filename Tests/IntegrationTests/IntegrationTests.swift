@@ -28,12 +28,17 @@ extension Trait where Self == TurnTrait {
 
 /// Gives out turns: first to the suites that take longest, since one that began last would run alone at the end.
 private actor Turns {
-    /// Servers mostly wait, so this many suites keep two processors busy. The long run measures times, so its suites run one at a time.
-    static let count = isLongRun ? 1 : 4
+    /// Servers mostly wait, so this many suites keep two processors busy.
+    static let count = 4
     static let shared = Turns()
 
     /// The longest first.
-    private static let longest: [Any.Type] = [
+    private static let longest = (isLongRun ? longestOfLongRun : []) + longestOfNormalRun
+    private static let longestOfLongRun: [Any.Type] = [
+        IntegrationTests.LongFailover.self, IntegrationTests.ClusterFaults.self, IntegrationTests.SemiSync.self,
+        IntegrationTests.LiveRepair.self, IntegrationTests.RandomSilence.self, IntegrationTests.AlteredFlashback.self,
+    ]
+    private static let longestOfNormalRun: [Any.Type] = [
         IntegrationTests.Failover.self, IntegrationTests.OlderReleases.self, IntegrationTests.ThreeNodes.self,
         IntegrationTests.FlashbackApply.self, IntegrationTests.ClusterFaults.self,
         IntegrationTests.Clients.self, InspectSQLTests.self, InspectServerTests.self, IntegrationTests.Traffic.self,

@@ -19,5 +19,6 @@ func randomSeeds(longRunCount: UInt64, ordinary: [UInt64] = []) -> [UInt64] {
 
 extension Duration {
     /// A limit that the product promises on a quiet machine. The long run uses it as it is, and the normal run allows ten times as much.
+    /// A test that uses it must be in the list `timed` of scripts/test.
     var ifQuiet: Duration { isLongRun ? self : self * 10 }
 }
