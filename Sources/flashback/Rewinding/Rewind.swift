@@ -130,6 +130,15 @@ struct Rewind {
     // MARK: - Rows
 
     private func undoRows(_ work: Work) throws(ToolError) {
+        do { try undoRows(work, locksExactly: false) } catch {
+            // A prepared XA transaction may lock the rows beside these. Only then is it worth three round trips for each row.
+            guard target.lastRefusal == .lockWaitTimeout else { throw error }
+            try undoRows(work, locksExactly: true)
+        }
+    }
+
+    /// Continues after the last transaction that is undone.
+    private func undoRows(_ work: Work, locksExactly: Bool) throws(ToolError) {
         let survey = work.survey
         let known = try RunProgress.undone(survey.run, on: target)
         guard known ?? 0 < survey.transactionCount else { return }
@@ -137,8 +146,7 @@ struct Rewind {
         let progress = try RunProgress.begin(survey.run, transactions: survey.transactionCount, inputs: inputs, on: target)
         try work.tables.announceRowEvents(of: work.plan, on: target)
         let schedule = WholeTransactions(target, work.tables, survey, .commit(progress), undoneBefore: known ?? 0)
-        // A prepared XA transaction may lock the rows beside these.
-        schedule.undoer.locksExactly = true
+        schedule.undoer.locksExactly = locksExactly
         try undo.walk(work.plan, ApplyOutput(schedule, work.tables, survey))
     }
 

@@ -17,15 +17,18 @@ extension IntegrationTests.LongFailover {
                 try await clients.nextCommit(after: .now)
                 let begin = ContinuousClock.now
                 servers.link(to: former).cut()
-                // The statement must have no answer before the cluster fences the server. It takes a while to undo this many rows.
+                // The statement must have no answer before the cluster fences the server.
                 async let large = servers[former].query(
                     """
                     SET cte_max_recursion_depth = \(rows);
                     INSERT INTO safe.t WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < \(rows)) SELECT -i, 0 FROM n
                     """, as: "app")
                 try await clients.nextCommit(after: begin, notAt: former)
+                // With this delay, the undoing takes seconds.
+                servers.link(to: former).setDelay(.milliseconds(40))
                 servers.link(to: former).repair()
                 try await servers.interruptUndoing(at: former)
+                servers.link(to: former).setDelay(.zero)
                 let answer = try? await large
                 #expect(answer == nil)
             }

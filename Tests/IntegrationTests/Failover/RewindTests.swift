@@ -142,6 +142,32 @@ extension IntegrationTests {
                 ])
         }
 
+        @Test(
+            "many rows are undone with few statements, and one by one beside a row that a prepared transaction locks",
+            arguments: [false, true])
+        func manyRows(rollsBackOnTimeout: Bool) async throws {
+            let server = try await MySQLServer.start("rewind", options: ["--innodb-rollback-on-timeout=\(rollsBackOnTimeout)"])
+            func counter(_ name: String) async throws -> Int {
+                try #require(Int(try await server.query("SHOW GLOBAL STATUS LIKE '\(name)'")[0][1]))
+            }
+            let few = (1...9).map { "(\($0), 0)" }.joined(separator: ",")
+            try await server.execute(
+                Self.user + Self.tables + "CREATE TABLE few (id INT PRIMARY KEY, n INT); INSERT INTO few VALUES \(few); ANALYZE TABLE few")
+            let before = try await server.tableChecksums("fb")
+            let rows = (5..<5000).map { "(\($0), 0, '')" }.joined(separator: ",")
+            let statements = try await counter("Questions")
+            try await Surplus(["INSERT INTO t VALUES \(rows); UPDATE t SET n = id"], at: server).rewind()
+            #expect(try await counter("Questions") - statements < 500)
+            #expect(try await server.tableChecksums("fb") == before)
+
+            try await server.execute(MySQLServer.preparing("open", "UPDATE fb.few SET n = 9 WHERE id = 9"))
+            let updates = (1...8).map { "UPDATE few SET n = 1 WHERE id = \($0);" }.joined()
+            // The INSERT is undone before the wait. With its equal rows, a second undoing would not fail.
+            try await Surplus(["BEGIN; \(updates) COMMIT; INSERT INTO nokey VALUES (1)"], at: server).rewind()
+            #expect(try await counter("Innodb_row_lock_waits") == 1)
+            #expect(try await server.tableChecksums("fb") == before)
+        }
+
         @Test("the server's settings do not change the result")
         func settings() async throws {
             let server = try await MySQLServer.start("rewind", options: ["--partial-revokes=ON"])

@@ -78,6 +78,8 @@ extension IntegrationTests.LongFailover {
             SET cte_max_recursion_depth = 30000;
             INSERT INTO safe.t WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 30000) SELECT -i, 0 FROM n
             """
+        // With this delay, the undoing of the rows takes seconds.
+        servers.link(to: "db1").setDelay(.milliseconds(40))
         try await servers.leaveSurplus([rows, "INSERT INTO safe.equal VALUES (1)"])
         try await eventually("the last transaction to be undone") {
             try await former.value("SELECT undone FROM kingbus_flashback_local.progress") != "0"
@@ -87,6 +89,7 @@ extension IntegrationTests.LongFailover {
         #expect(try await former.query(MySQLServer.guardedVariables).first?.prefix(2) == ["OFF", "1"])
         await #expect(throws: CommandFailed.self) { try await former.execute("INSERT INTO safe.equal VALUES (2)") }
         try await former.execute("SET SESSION transaction_read_only = OFF; INSERT INTO safe.equal VALUES (2)")
+        servers.link(to: "db1").setDelay(.zero)
         servers.link(to: "db1").repair()
         try await servers.restartNodes()
         try await servers.waitToHold("db1", because: "may have been reported to clients")
