@@ -68,8 +68,8 @@ struct ScriptedServer: Sendable {
 
     /// The paths of its binlog files, oldest first.
     func binlogs() throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: data).filter { $0.contains("binlog.0") || $0.contains("-bin.0") }.sorted()
-            .map { "\(data)/\($0)" }
+        try FileManager.default.contentsOfDirectory(atPath: data)
+            .filter { ($0.contains("binlog.0") || $0.contains("-bin.0")) && !$0.contains("relay-bin.") }.sorted().map { "\(data)/\($0)" }
     }
 
     /// The path of the newest binlog file.
