@@ -24,7 +24,7 @@ struct InspectTestSuiteFilesTests {
         "mariadb bug40482-bin.000001": Refusal(stock: "Could not read entry at offset 106"),
         "mariadb bug47142_master-bin.000001": tooOld,
         "mariadb corrupt-relay-bin.000624": Refusal(stock: "read entry at offset 91204", here: "at byte 4264: a Xid event \(unordered)"),
-        "mariadb invalid_row_v2_tag.001": Refusal(stock: "read entry at offset 256", here: "at byte 4: \(otherChecksum) 0,"),
+        "mariadb invalid_row_v2_tag.001": Refusal(stock: "read entry at offset 256", here: "at byte 256: a Write_rows event \(unordered)"),
         "mariadb master-bin.000001": tooOld,
         "mariadb mdev-39404-binlog.000001": Refusal(stock: "read entry at offset 256", here: "at byte 256: \(otherChecksum) 0,"),
         "mariadb mdev-4645-binlog_checksum.binlog": Refusal(here: "event headers of 23 bytes are not read"),
