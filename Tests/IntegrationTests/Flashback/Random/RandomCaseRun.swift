@@ -78,6 +78,10 @@ struct RandomCaseRun {
     private func applyBinlog(_ name: String) async throws -> [String] {
         let script = folder.path("\(name).decoded")
         try await server.decode(folder.path(name), to: script)
+        // If the server's binlog has later changes, --apply restores no row without its parent, also if the row never had one.
+        if test.way == .apply, test.script.contains("foreign_key_checks=0") {
+            try (Data("SET sql_log_bin=0;\n".utf8) + Data(contentsOf: URL(filePath: script))).write(to: URL(filePath: script))
+        }
         return try await apply(script)
     }
 
