@@ -22,7 +22,7 @@ extension AdminRoutes {
                 body: { (removal: ServerRemoval) async throws(AdminError) in try await node.removeServer(removal.name) }),
             .change(.delete, "/v1/servers/{name}", "Removes a MySQL server from the list.", name: node.removeServer),
             .change(
-                .post, "/v1/servers/{name}/rejoin", "Lets a former primary replicate again that waits for a person's decision.",
+                .post, "/v1/servers/{name}/rejoin", "Lets a held server replicate again: a former primary or a replica.",
                 name: node.rejoinServer),
             AdminRoute(
                 method: .post, path: "/v1/servers/{name}/trim",

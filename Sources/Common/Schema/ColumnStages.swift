@@ -13,7 +13,7 @@ package struct ColumnStages: Hashable, Sendable {
         var statement: Int
     }
 
-    /// A cycle of definitions changes no value that has passed it so often. CONVERT TO CHARACTER SET can enlarge a TEXT three times.
+    /// After this many repeats of the same ALTERs, another one changes no value: CONVERT TO CHARACTER SET can enlarge a TEXT only three times.
     private static let maxCycles = 4
     private static let maxCycleStages = 6
     /// Each TABLE_MAP and each value passes all stages of a column, so their number must not grow with the log.

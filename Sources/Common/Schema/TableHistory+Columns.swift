@@ -66,7 +66,7 @@ extension TableHistory {
 }
 
 extension TableLayout {
-    /// Each TABLE_MAP may look back over so many statements, so they must not grow with the log.
+    /// How many earlier statements are searched for each TABLE_MAP. Without a limit, that time would grow with the log.
     private static let maxRecalledSteps = 64
 
     /// The same columns. One whose definition is not known gets it from the last earlier statement that has defined it.

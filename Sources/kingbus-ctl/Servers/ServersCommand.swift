@@ -78,7 +78,7 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct Rejoin: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lets a former primary replicate again that waits for a person's decision.",
+            abstract: "Lets a held server replicate again: a former primary or a replica.",
             discussion: """
                 kingbus-ctl servers list shows what it waits for. Transactions that only this server has are saved in a file and undone there.
 

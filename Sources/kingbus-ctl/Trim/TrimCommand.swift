@@ -13,14 +13,14 @@ struct TrimCommand: CtlCommand {
               ExecStartPre=-/usr/bin/kingbus-ctl servers trim /var/lib/mysql
 
             If another server has become the primary, the last transactions of the crashed one may be missing in the cluster. The server has not \
-            reported them to clients as done. This command cuts them from the last file of the binary log, and keeps them in a file named \
+            reported them to clients as done. This command removes them from the last file of the binary log, and keeps them in a file named \
             kingbus-cut-….binlog in the data directory. MySQL then rolls them back, and the server can replicate at once.
 
             Nothing is changed if the server was shut down in good order, is still the primary, has accepted clients since it was replaced, or \
-            if the cluster does not answer. The server can start in any case. A binary log that is encrypted (binlog_encryption=ON) cannot be cut.
+            if the cluster does not answer. The server can start in any case. A binary log that is encrypted (binlog_encryption=ON) cannot be trimmed.
 
             EXIT CODES
-              0 the transactions were cut, or nothing had to be; 1 the server's files cannot be used
+              0 the transactions were removed, or nothing had to be; 1 the server's files cannot be used
             """
     )
 
