@@ -12,8 +12,8 @@ enum Recorded {
     /// The events of each file, without their checksums, and the file's description.
     static func files() throws -> [(format: FormatDescriptionEvent, events: [[UInt8]])] {
         var files: [(FormatDescriptionEvent, [[UInt8]])] = []
-        for url in try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil).sorted(by: { $0.path < $1.path }
-        ) {
+        let entries = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
+        for url in entries.sorted(by: { $0.path < $1.path }) where !url.hasDirectoryPath {
             let bytes = [UInt8](try Data(contentsOf: url))
             guard bytes.starts(with: BinlogMagic.plain) else { continue }
             var format: FormatDescriptionEvent?
