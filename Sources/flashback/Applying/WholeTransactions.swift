@@ -120,7 +120,7 @@ final class WholeTransactions: UndoSchedule {
                     hasSavepoint = true
                 }
             } catch {
-                guard hasSavepoint, error.mayBeOfBulk, (try? target.query("ROLLBACK TO kingbus")) != nil else { throw error }
+                guard hasSavepoint, error.mayBeOfBulk, (try? target.rollBack(to: "kingbus")) != nil else { throw error }
                 try undoer.write(inBulk: false) {}
             }
         } catch {

@@ -133,11 +133,13 @@ final class Target {
         }
     }
 
-    /// Rolls the session's transaction back after an error, and keeps ``lastRefusal``.
-    func rollBack() throws(ToolError) {
+    /// Rolls the session's transaction back after an error, and keeps ``lastRefusal``, also if that fails.
+    ///
+    /// - Parameter savepoint: nil for the whole transaction.
+    func rollBack(to savepoint: String? = nil) throws(ToolError) {
         let refusal = lastRefusal
-        try query("ROLLBACK")
-        lastRefusal = refusal
+        defer { lastRefusal = refusal }
+        try query("ROLLBACK" + (savepoint.map { " TO \($0)" } ?? ""))
     }
 
     /// The privileges of the user.
