@@ -8,11 +8,14 @@ import NIOCore
 package struct StalledLeaderTimer: Sendable {
     /// How long a leader may fail to pull. Most failures end sooner.
     private static let timeout = TimeAmount.seconds(5)
-    /// The pause after a transfer. It may have failed, and the log accepts nothing during a transfer.
+    /// The pause after a transfer. It may have failed, and the log accepts nothing during a transfer. It also keeps nodes that cannot pull
+    /// from passing leadership back and forth. So it ends early only if this node has become the leader again, and pulls.
     private static let pause = TimeAmount.seconds(30)
 
     /// When this node last pulled or did not have to, or the end of the pause.
     private var lastPull: NIODeadline
+    /// Whether this node has stopped leading since its last transfer.
+    private var hasFollowed = false
 
     package init(at now: NIODeadline) { lastPull = now }
 
@@ -28,12 +31,13 @@ package struct StalledLeaderTimer: Sendable {
     ) -> [Member] {
         let isCutOff = lacksCandidate || isSilent && status.state != .stopped
         guard isLeader, isCutOff || status.state == .connecting || status.fullDisks.contains(.own) else {
-            lastPull = max(lastPull, now)
+            if !isLeader { hasFollowed = true }
+            lastPull = hasFollowed && isLeader && status.hasServed ? now : max(lastPull, now)
             return []
         }
         guard now - lastPull > (isCutOff ? .zero : Self.timeout) else { return [] }
         let pullers = pullers()
-        if !pullers.isEmpty { lastPull = now + Self.pause }
+        if !pullers.isEmpty { (lastPull, hasFollowed) = (now + Self.pause, false) }
         return pullers
     }
 }

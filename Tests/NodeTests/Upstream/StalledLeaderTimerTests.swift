@@ -7,8 +7,9 @@ import Testing
 @Suite struct StalledLeaderTimerTests {
     struct Case: Sendable {
         var title: String
-        var isLeader = true
-        /// The seconds in which the pull is in this state, and not running.
+        /// The seconds in which another node leads.
+        var following: Range<Int64> = 0..<0
+        /// The seconds in which the pull is in this state, and brings nothing.
         var failure: Range<Int64> = 0..<0
         var state = Upstream.State.connecting
         /// The seconds in which the primary gives the node no sign of life.
@@ -34,7 +35,19 @@ import Testing
         Case(
             title: "the primary refuses connections, and is silent after that", failure: 10..<100, silence: 13..<100, transfers: [13, 44]),
         Case(title: "the primary is silent, and the upstream was stopped", failure: 1..<100, state: .stopped, silence: 10..<100),
-        Case(title: "it does not lead", isLeader: false, failure: 10..<100),
+        Case(title: "it does not lead", following: 0..<100, failure: 10..<100),
+        Case(
+            title: "it leads again, pulls, and is cut off", following: 16..<20, failure: 10..<21, silence: 25..<100,
+            transfers: [15, 25, 56]),
+        Case(title: "it leads again, and still cannot pull", following: 16..<20, failure: 10..<100, transfers: [15, 51]),
+        Case(
+            title: "it leads again, and is cut off before it pulls", following: 11..<20, failure: 11..<25, state: .stopped,
+            silence: 10..<100,
+            transfers: [10, 41]),
+        Case(
+            title: "it leads again, and its dump begins but brings nothing", following: 16..<20, failure: 10..<100, state: .running,
+            silence: 25..<100, fullDisk: 10..<16, transfers: [15, 46]),
+        Case(title: "the transfer fails, it pulls, and is cut off", failure: 10..<21, silence: 25..<100, transfers: [15, 46]),
     ])
     func `a leader that cannot pull for more than five seconds, or gets no sign of life, transfers leadership to a member that can`(
         _ given: Case
@@ -44,9 +57,10 @@ import Testing
         let transfers = (Int64(1)...60).filter { second in
             var status = Upstream.Status()
             status.state = given.failure.contains(second) ? given.state : .running
+            status.hasServed = !given.failure.contains(second)
             if given.fullDisk.contains(second) { status.fullDisks = [.own] }
             let successors = watch.successors(
-                isLeader: given.isLeader, isSilent: given.silence.contains(second), status, at: start + .seconds(second)
+                isLeader: !given.following.contains(second), isSilent: given.silence.contains(second), status, at: start + .seconds(second)
             ) {
                 second < given.othersFrom ? [] : [ClusterFixture.member("n2")]
             }
