@@ -59,7 +59,7 @@ extension SegmentCatalog {
     package func purgeFloor(_ state: LogState) -> UInt64 { max(state.purgeFloor, segments().first?.firstIndex ?? 0) }
 
     /// Reads entries in order. The payload is empty if ``LogState/fold(_:payload:)`` does not need it.
-    func forEachEntry(
+    package func forEachEntry(
         from first: UInt64, through last: UInt64, _ body: (EntryHeader, RawSpan) throws -> Void
     ) throws {
         guard first <= last else { return }

@@ -83,10 +83,35 @@ struct NewTimeline {
             guard let first = [closed.name.firstIndex, closed.end.index + 1].first(where: { $0 >= host.firstLocalIndex }),
                 let next = host.catalog.segment(beginningWith: first)
             else { return }
-            let found = try end.catalog.takeOver(before: next.startState, endingWith: state).settings
+            let last = try lastState(describing: end.catalog, below: closed.end.index + 1, after: state)
+            let found = try end.catalog.takeOver(before: next.startState, endingWith: last).settings
             if found.hasSegments { (continued, replaced) = (found, []) }
         } catch { if !error.isDamage || error.code == .noKey { throw error } }
         if let continued { try take(continued) }
+    }
+
+    /// The last state of the nodes' log whose settings fit the store: they have purged no segment that it has, and recorded none from `end` on.
+    ///
+    /// The cluster may have purged segments after the last entry that it has archived. They are no hole. This reads at most one local segment.
+    private func lastState(describing catalog: ArchiveCatalog, below end: UInt64, after archived: LogState) throws(ArchiveError) -> LogState
+    {
+        guard let floor = catalog.recordedSettings(in: archived)?.floor,
+            let first = try catalog.list(floor ..< .max, limit: 1).first?.name.firstIndex, first > floor
+        else { return archived }
+        func fits(_ state: LogState) -> Bool {
+            catalog.recordedSettings(in: state).map { $0.floor <= first && $0.archivedBelow <= end } ?? false
+        }
+        let committed = host.snapshot.state.index
+        let starts = host.catalog.segments().map(\.startState).filter { (archived.index..<committed).contains($0.index) }
+        var last = starts.last(where: fits) ?? archived
+        var state = last
+        let limit = starts.first { $0.index > last.index }?.index ?? committed
+        // If the log cannot be read, the check names a hole, which a person can accept.
+        try? host.catalog.forEachEntry(from: state.index + 1, through: limit) { header, payload in
+            try state.fold(header, payload: payload)
+            if header.kind == .settings, fits(state) { last = state }
+        }
+        return last
     }
 
     private func isInLog(_ state: LogState) -> Bool {

@@ -188,6 +188,42 @@ struct ArchiveOperationsTests {
         #expect(try segments.first == names[0] && settings(first).floor == names[1].firstIndex && settings(first).purged == purged)
     }
 
+    @Test(arguments: [0, 30]) func `after off, a purge that was never archived leaves no hole`(roundsWithoutStore: Int) throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let names = segments
+        let purged = try #require(first.record.executedBefore[names[1].firstIndex])
+        _ = try operations(first).purge(.gtidSet(purged), isDryRun: false) { $1 }
+        let left = world.objects.filter { $0.key != names[0].key }
+        (world.objects, world.isWriting) = ([:], true)
+        try pass(roundsWithoutStore)
+        try operations(first).off()
+        try pass(20)
+        world.objects = left
+        try operations(first).set(order())
+        try rest()
+        let after = try settings(first)
+        #expect(after.floor == names[1].firstIndex && after.purged == purged && after.holes.isEmpty)
+        let catalog = try archiver(first).opener.catalog(after, following: nil)
+        #expect(try world.read(archiver(first), of: first) && catalog.tally() == (after.segmentCount, after.byteCount))
+    }
+
+    @Test(arguments: [0, 1]) func `after off, a copy from before a purge keeps its segments`(lost: Int) throws {
+        defer { end() }
+        try begin()
+        try rest()
+        let names = segments
+        let copy = world.objects.filter { !names.prefix(lost).map(\.key).contains($0.key) }
+        let purged = try #require(first.record.executedBefore[names[2].firstIndex])
+        _ = try operations(first).purge(.gtidSet(purged), isDryRun: false) { $1 }
+        try operations(first).off()
+        world.objects = copy
+        try operations(first).set(order())
+        try rest()
+        #expect(try settings(first).floor == names[0].firstIndex && settings(first).holes.count == lost && segments.first == names[lost])
+    }
+
     @Test(arguments: [false, true]) func `after off, a log that continues the archive continues it`(hasDescription: Bool) throws {
         defer { end() }
         let keys = try world.newKeys()
