@@ -96,11 +96,14 @@ final class UndoMemory {
     func store(_ undone: [Int], of changes: RowChanges, _ names: TransactionNames, run: String, isOld: (Int) -> Bool = { _ in false })
         throws(ToolError)
     {
+        // A statement ends with the row that passes this size. A digest has two characters for each byte.
+        let maxBytes = min(Self.maxStatementBytes, target.maxStatementBytes / 4)
+        let maxDigests = max(1, min(Self.maxDigestsInRow, maxBytes / (2 * Self.digestBytes)))
         var start = 0
         statement.removeAll()
         while start < undone.count {
             let transaction = changes[undone[start]].source.transaction
-            let part = undone[start...].prefix(Self.maxDigestsInRow).prefix { changes[$0].source.transaction == transaction }
+            let part = undone[start...].prefix(maxDigests).prefix { changes[$0].source.transaction == transaction }
             start = part.endIndex
             statement.append(utf8: statement.count == 0 ? "INSERT INTO \(table) VALUES " : ",")
             statement.append(utf8: "(NULL,'\(run)',\(Target.quoted(names[transaction])),\(target.quotedUser),UTC_TIMESTAMP(),x'")
@@ -112,7 +115,7 @@ final class UndoMemory {
                 statement.append(hex: $0)
             }
             statement.append("')")
-            guard start == undone.count || statement.count >= Self.maxStatementBytes else { continue }
+            guard start == undone.count || statement.count >= maxBytes else { continue }
             try target.execute(statement)
             statement.removeAll()
         }

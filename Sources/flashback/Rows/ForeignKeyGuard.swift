@@ -36,8 +36,8 @@ struct ForeignKeyGuard: ~Copyable {
     private var writer = ValueWriter()
     private var statement = ByteSink(capacity: 1 << 12)
 
-    /// The checks for the writes of one table.
-    mutating func checks(after writes: [RowWriter.Write], of changes: RowChanges) -> [Check] {
+    /// The checks for the writes of one table. Only the query for a single row can be longer than `maxBytes`.
+    mutating func checks(after writes: [RowWriter.Write], of changes: RowChanges, maxBytes: Int) -> [Check] {
         guard let table = writes.first.map({ changes[$0.change].table }) else { return [] }
         /// The changes whose undoing writes one of the columns, or adds or removes the whole row.
         func touching(_ names: [String], orKey: Bool = false, hasImage: (RowChanges.Change) -> Bool) -> [Int] {
@@ -54,21 +54,21 @@ struct ForeignKeyGuard: ~Copyable {
         for key in table.target.parents {
             // The query finds a row by the key that it has after all writes.
             let rows = touching(key.columns, orKey: true) { $0.before != nil }
-            for part in Self.parts(of: rows, maxCount: KeyCondition.maxRows(table.layout)) {
-                checks.append(checkParents(of: part, key, changes))
+            var parts = StatementParts(rows, maxCount: KeyCondition.maxRows(table.layout), maxBytes: maxBytes)
+            while let part = parts.current {
+                let check = checkParents(of: Array(part), key, changes)
+                if parts.accept(bytes: check.query.count) { checks.append(check) }
             }
         }
         for (child, key) in table.target.children {
             let rows = touching(key.parentColumns) { $0.after != nil }
-            for part in Self.parts(of: rows, maxCount: Self.maxListedValues) {
-                checks.append(checkChildren(of: part, in: child, key, changes))
+            var parts = StatementParts(rows, maxCount: Self.maxListedValues, maxBytes: maxBytes)
+            while let part = parts.current {
+                let check = checkChildren(of: Array(part), in: child, key, changes)
+                if parts.accept(bytes: check.query.count) { checks.append(check) }
             }
         }
         return checks
-    }
-
-    private static func parts(of rows: [Int], maxCount: Int) -> [[Int]] {
-        stride(from: 0, to: rows.count, by: maxCount).map { Array(rows[$0..<min(rows.count, $0 + maxCount)]) }
     }
 
     private mutating func checkParents(of rows: [Int], _ key: ForeignKey, _ changes: RowChanges) -> Check {

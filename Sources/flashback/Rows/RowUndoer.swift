@@ -91,14 +91,15 @@ final class RowUndoer {
     private func read(_ rows: [KeyCondition.Row], lock: Lock, _ take: (Chain, RowImages.Image) -> Void) throws(ToolError) {
         guard let layout = rows.first.map({ changes[$0.change].table.layout }) else { return }
         try target.setZone(isWriters: layout.isReadInZone)
-        let count = locksExactly ? 1 : KeyCondition.maxRows(layout)
-        for start in stride(from: 0, to: rows.count, by: count) {
+        var parts = StatementParts(rows, maxCount: locksExactly ? 1 : KeyCondition.maxRows(layout), maxBytes: target.maxStatementBytes)
+        while let part = parts.current {
             statement.removeAll()
             statement.append(contentsOf: layout.head)
             statement.append(" WHERE ")
-            keys.append(rows[start..<min(rows.count, start + count)], of: changes, isInZone: layout.isReadInZone, into: &statement)
+            keys.append(part, of: changes, isInZone: layout.isReadInZone, into: &statement)
             if lock != .none { statement.append(" FOR UPDATE") }
             if lock == .giving { statement.append(utf8: target.noWait) }
+            guard parts.accept(bytes: statement.count) else { continue }
             try target.execute(statement) { found in
                 let image = changes.images.add(found, layout)
                 take(changes.images.identity(of: image, layout), image)
@@ -188,7 +189,9 @@ final class RowUndoer {
 
     /// The checks that the rows of the last ``write(inBulk:beforeBulk:)`` need.
     func foreignKeyChecks() -> [ForeignKeyGuard.Check] {
-        writes.flatMap { group in foreignKeys.checks(after: group.filter { self[$0.change].writes }, of: changes) }
+        writes.flatMap { group in
+            foreignKeys.checks(after: group.filter { self[$0.change].writes }, of: changes, maxBytes: target.maxStatementBytes)
+        }
     }
 
     // MARK: - Messages

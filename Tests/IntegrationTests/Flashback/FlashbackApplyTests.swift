@@ -210,6 +210,24 @@ extension IntegrationTests {
             #expect(sums == after.filter { $0[0] != "fb.uq" })
         }
 
+        @Test("many rows with foreign keys are undone in statements that fit into max_allowed_packet")
+        func smallPackets() async throws {
+            let server = try await MySQLServer.start("flashback")
+            let names = (0..<3000).map { "(LPAD(\($0), 200, 'x'))" }.joined(separator: ",")
+            try await server.execute(
+                """
+                CREATE DATABASE fb; CREATE TABLE fb.parent (name VARCHAR(200) PRIMARY KEY);
+                CREATE TABLE fb.child (name VARCHAR(200) PRIMARY KEY, FOREIGN KEY (name) REFERENCES fb.parent (name));
+                INSERT INTO fb.parent VALUES \(names); INSERT INTO fb.child SELECT name FROM fb.parent;
+                """)
+            let before = try await server.flashbackSums(of: ["parent", "child"])
+            let file = try await server.binlog(
+                of: "INSERT INTO fb.parent SELECT REPLACE(name, 'x', 'y') FROM fb.child; DELETE FROM fb.child")
+            try await server.execute("SET GLOBAL max_allowed_packet = 32768")
+            try await Self.apply(to: server.flashbackURL, [file])
+            #expect(try await server.flashbackSums(of: ["parent", "child"]) == before)
+        }
+
         @Test("a row that does not fit into its column any more is not restored, and one of many megabytes is")
         func sizes() async throws {
             let server = try await MySQLServer.start("flashback")
