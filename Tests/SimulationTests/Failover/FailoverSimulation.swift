@@ -37,6 +37,8 @@ final class FailoverSimulation {
     /// It waits for the commit of a step.
     private var isBusy = false
     private var isPulling = false
+    /// What the status says that it waits for.
+    private var waitsFor = ""
     /// The last term whose leader has relied on an answer of each server.
     private var trustedIn: [String: Int] = [:]
     private var nextSession = 1
@@ -111,7 +113,9 @@ final class FailoverSimulation {
             action(self)
             checkReports()
             if isHealed, reportedAtEnd > 0, unfinished() == nil { break }
-            if now > Self.duration + Self.livenessTimeout { fail("liveness: \(unfinished() ?? "no commit is reported")") }
+            if now > Self.duration + Self.livenessTimeout {
+                fail("liveness: \(unfinished() ?? "no commit is reported"); the leader waits for \(waitsFor)")
+            }
         }
         return violation
     }
@@ -312,6 +316,7 @@ final class FailoverSimulation {
         let epoch = settings.failover.primary?.epoch ?? 0
         for name in view.facts.keys where view.running[name] == nil { trustedIn[name] = term }
         let action = FailoverDecision(view).next
+        waitsFor = if case .wait(let reason) = action { reason } else { "" }
         let rules = ControlRules(
             settings: settings.failover, now: wallClock, quietSeconds: quietSeconds, automaticChanges: automaticChanges,
             isOpened: openedEpoch == epoch, view: view)
@@ -618,6 +623,12 @@ final class FailoverSimulation {
         // A person reads the alert about a duplicate server_id some time later.
         for server in servers where now > Self.duration + 30_000_000 { server.serverID = server.number }
         let primary = settings.failover.primary
+        // Kingbus does not end the writes at a server that a person has made writable. That person reads the status.
+        for server in servers where now > Self.duration + 20_000_000 && server.isTampered {
+            guard waitsFor == "\(server.name) to become read-only" else { continue }
+            note("\(server.name) is made read-only")
+            server.setWritable(false)
+        }
         // Only a person gives up an adoption.
         if let primary, primary.cause == .adoption, now > Self.duration + 20_000_000 {
             _ = settings.redirectPrimary(to: primary.former, of: primary.epoch)

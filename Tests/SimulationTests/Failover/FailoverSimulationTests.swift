@@ -6,12 +6,15 @@ struct FailoverSimulationTests {
     private static let environment = ProcessInfo.processInfo.environment
     private static let seed = environment["KINGBUS_SEED"].flatMap { UInt64($0) }
     private static let isLong = environment["KINGBUS_LONG"] == "1"
+    private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
+    private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
 
     @Test func `no commit that a client was told about is lost when the primary changes`() {
         var totals = FailoverSimulation.Totals()
-        for seed in Self.seed.map({ $0...$0 }) ?? 1...(Self.isLong ? 20_000 : 300) {
+        var violations = 0
+        for seed in Self.seed.map({ $0...$0 }) ?? Self.first...Self.first + Self.count - 1 where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
             let violation = simulation.run()
             totals.changes += simulation.totals.changes
@@ -23,7 +26,7 @@ struct FailoverSimulationTests {
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
             if let violation {
                 Issue.record("KINGBUS_SEED=\(seed): \(violation)\n\(simulation.text.suffix(60).joined(separator: "\n"))")
-                return
+                violations += 1
             }
         }
         print(
