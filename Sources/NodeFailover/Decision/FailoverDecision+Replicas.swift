@@ -25,7 +25,8 @@ extension FailoverDecision {
 
     /// The next step that closes a former primary; nil if none is open. Maintenance does not stop this: its clients would wait forever.
     var fenceFormerPrimary: Action? {
-        for server in view.settings.servers where server.name != present && [.left, .fenced].contains(server.standing) {
+        for server in view.settings.servers where server.name != present && !server.isLeaving && [.left, .fenced].contains(server.standing)
+        {
             guard view.running[server.name] == nil, !view.backingOff.contains(server.name), let facts = observed(server.name), facts.isOpen
             else { continue }
             return bringBack(server, facts)

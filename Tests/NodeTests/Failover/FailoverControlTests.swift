@@ -162,6 +162,17 @@ import Testing
         #expect(Self.next(fenced, seen: ServerSamples.replaced) == .wait(for: server.isEmpty ? "the end of the maintenance" : ""))
     }
 
+    @Test func `a server that is being given back is not fenced`() {
+        let next = Self.next {
+            ServerSamples.replace(&$0)
+            _ = $0.setStanding(.fenced, of: "db1") && $0.setLeaving(true, of: "db1")
+        } seen: {
+            ServerSamples.replaced(&$0)
+            $0.facts["db1"] = ServerSamples.facts("db1")
+        }
+        #expect(next == .wait(for: ""))
+    }
+
     @Test func `no server is opened while one in maintenance accepts writes`() {
         let promoted = Self.overview(Self.maintain("db2")) {
             Self.silent(&$0)
