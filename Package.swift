@@ -289,9 +289,9 @@ let package = Package(
 )
 
 // scripts/test has the product optimised, as users build it: tests compute for less long, and meet what only an optimiser does. Packages that
-// depend on this one never see the flag.
+// depend on this one never see the flag. The simulations spend much of their time in their own code.
 if Context.environment["KINGBUS_OPTIMISED"] == "1" {
-    for target in package.targets where target.type == .regular || target.type == .executable {
+    for target in package.targets where target.type == .regular || target.type == .executable || target.name == "SimulationTests" {
         if target.name == "CChecksums" {
             target.cSettings = (target.cSettings ?? []) + [.unsafeFlags(["-O2"])]
         } else {

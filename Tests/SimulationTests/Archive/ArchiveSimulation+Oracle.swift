@@ -222,19 +222,26 @@ extension ArchiveSimulation {
         pass(rounds: 16)
         try wait(for: "the archive to catch up", in: cluster) { leader, settings in
             guard let settings, settings.pause == nil, let writer = leader.archiver?.writer else { return false }
-            let leftover = objects.keys.contains { key in
-                guard key.hasPrefix(settings.timeline.id) else { return false }
-                return PieceName(key: key)?.firstIndex ?? .max < settings.archivedBelow
-                    || undeletable == nil && SegmentName(key: key)?.firstIndex ?? .max < settings.floor
-            }
-            return !leftover && writer.failure == nil && writer.tail?.index == leader.state.index
-                && settings.archivedBelow == leader.state.segment.firstIndex
+            return !hasLeftovers(settings) && hasCaughtUp(writer, settings, with: leader.state)
         }
         finishChecks(of: cluster)
         guard violation == nil, let archiver = cluster.leader?.archiver, let settings = cluster.record.archive,
             let id = TimelineID(settings.timeline.id)
         else { return }
         try checkEnd(cluster, archiver, settings, id)
+    }
+
+    private func hasLeftovers(_ settings: ArchiveSettings) -> Bool {
+        for key in objects.keys where key.hasPrefix(settings.timeline.id) {
+            if let piece = PieceName(key: key), piece.firstIndex < settings.archivedBelow { return true }
+            if undeletable == nil, let segment = SegmentName(key: key), segment.firstIndex < settings.floor { return true }
+        }
+        return false
+    }
+
+    private func hasCaughtUp(_ writer: ArchiveWriter, _ settings: ArchiveSettings, with state: LogState) -> Bool {
+        guard case nil = writer.failure, let tail = writer.tail else { return false }
+        return tail.index == state.index && settings.archivedBelow == state.segment.firstIndex
     }
 
     private func checkEnd(_ cluster: ArchiveCluster, _ archiver: SimulatedArchiver, _ settings: ArchiveSettings, _ id: TimelineID) throws {
