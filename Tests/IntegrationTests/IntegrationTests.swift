@@ -35,7 +35,8 @@ private actor Turns {
     /// The longest first.
     private static let longest = (isLongRun ? longestOfLongRun : []) + longestOfNormalRun
     private static let longestOfLongRun: [Any.Type] = [
-        IntegrationTests.LongFailover.self, IntegrationTests.ClusterFaults.self, IntegrationTests.SemiSync.self,
+        IntegrationTests.LongFailover.self, IntegrationTests.ClusterFaults.self, IntegrationTests.RandomFlashback.self,
+        IntegrationTests.LongRestore.self, IntegrationTests.KilledNodes.self, IntegrationTests.SemiSync.self,
         IntegrationTests.LiveRepair.self, IntegrationTests.RandomSilence.self, IntegrationTests.AlteredFlashback.self,
     ]
     private static let longestOfNormalRun: [Any.Type] = [
