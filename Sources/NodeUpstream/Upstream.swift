@@ -29,8 +29,6 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         package var failures: [UpstreamFailure] = []
         /// Problems that a person should correct, although Kingbus pulls.
         package var warnings: [UpstreamFailure] = []
-        /// Whether the present dump has brought an event or a heartbeat.
-        var hasServed = false
         var version = ""
         var lastTimestamp: UInt32 = 0
         /// When the newest event arrived.
@@ -490,7 +488,6 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         let acknowledges = committed.snapshot.state.settings.featureLevel >= .three
         let epoch = committed.snapshot.state.epoch
         shared.withLock { status in
-            status.hasServed = connection?.hasServed ?? false
             // Until the log has begun a later server's epoch, the nodes would take a position of that server for one of the first.
             if let connection, connection.hasBegun, connection.contact.epoch <= max(epoch, 1) {
                 status.state = .running

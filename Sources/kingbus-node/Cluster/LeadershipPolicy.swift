@@ -64,8 +64,11 @@ final class LeadershipPolicy: Sendable {
     func leaveIfCutOff() {
         let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
         let (silentPrimary, missed) = (failover.silentPrimary, failover.missedCandidates)
+        let executed = consensus.committed.snapshot.state.executed
         let successors = stalledLeaderTimer.withLock {
-            $0.successors(isLeader: isLeader, isSilent: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, at: .now()) {
+            $0.successors(
+                isLeader: isLeader, isSilent: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, executed: executed, at: .now()
+            ) {
                 let view = observer.clusterView()
                 return missed.isEmpty ? silentPrimary.map(view.voters) ?? view.pullers : missed.flatMap(view.voters)
             }

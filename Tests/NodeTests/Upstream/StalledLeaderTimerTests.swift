@@ -1,3 +1,4 @@
+import Common
 import NIOCore
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
         var title: String
         /// The seconds in which another node leads.
         var following: Range<Int64> = 0..<0
-        /// The seconds in which the pull is in this state, and brings nothing.
+        /// The seconds in which the pull is in this state, and the log gets no transaction.
         var failure: Range<Int64> = 0..<0
         var state = Upstream.State.connecting
         /// The seconds in which the primary gives the node no sign of life.
@@ -41,11 +42,10 @@ import Testing
             transfers: [15, 25, 56]),
         Case(title: "it leads again, and still cannot pull", following: 16..<20, failure: 10..<100, transfers: [15, 51]),
         Case(
-            title: "it leads again, and is cut off before it pulls", following: 11..<20, failure: 11..<25, state: .stopped,
-            silence: 10..<100,
+            title: "it leads again, and is cut off before it pulls", following: 11..<20, failure: 11..<100, silence: 10..<100,
             transfers: [10, 41]),
         Case(
-            title: "it leads again, and its dump begins but brings nothing", following: 16..<20, failure: 10..<100, state: .running,
+            title: "it leads again, and its dump brings no whole transaction", following: 16..<20, failure: 10..<100, state: .running,
             silence: 25..<100, fullDisk: 10..<16, transfers: [15, 46]),
         Case(title: "the transfer fails, it pulls, and is cut off", failure: 10..<21, silence: 25..<100, transfers: [15, 46]),
     ])
@@ -54,13 +54,15 @@ import Testing
     ) {
         let start = NIODeadline.uptimeNanoseconds(1_000_000_000_000)
         var watch = StalledLeaderTimer(at: start)
+        var executed = GTIDSet()
         let transfers = (Int64(1)...60).filter { second in
             var status = Upstream.Status()
             status.state = given.failure.contains(second) ? given.state : .running
-            status.hasServed = !given.failure.contains(second)
+            if !given.failure.contains(second) { executed = ServerSamples.set("db1:1-\(second)") }
             if given.fullDisk.contains(second) { status.fullDisks = [.own] }
             let successors = watch.successors(
-                isLeader: !given.following.contains(second), isSilent: given.silence.contains(second), status, at: start + .seconds(second)
+                isLeader: !given.following.contains(second), isSilent: given.silence.contains(second), status, executed: executed,
+                at: start + .seconds(second)
             ) {
                 second < given.othersFrom ? [] : [ClusterFixture.member("n2")]
             }
