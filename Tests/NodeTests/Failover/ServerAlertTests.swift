@@ -181,13 +181,14 @@ import Testing
         #expect(codes(serverUUID: nil).isEmpty && codes(serverUUID: ServerSamples.uuid("db1")).isEmpty)
     }
 
-    @Test func `a chosen server that a person has made writable is reported with its own transactions`() throws {
+    @Test(arguments: ["db1:1-9", "db1:1-10"])
+    func `a chosen server that a person has made writable is reported with its own transactions`(applied: String) throws {
         let overview = ServerSamples.overview {
             _ = $0.closePrimary(of: 1, because: .silence, at: 1) && $0.choosePrimary("db2", of: 2, at: 1)
         } seen: {
             $0.facts["db1"] = nil
             $0.facts["db2"]!.isReadOnly = false
-            $0.facts["db2"]!.executed = ServerSamples.set("db1:1-9").union(ServerSamples.set("db2:1-3"))
+            $0.facts["db2"]!.executed = ServerSamples.set(applied).union(ServerSamples.set("db2:1-3"))
         }
         #expect(overview.decision.next == .wait(for: "db2 to become read-only"))
         let alert = try #require(overview.alerts.first { $0.has(.serverWritable) })
