@@ -24,6 +24,7 @@ extension FailoverDecision {
     }
 
     /// The next step that closes a former primary; nil if none is open. Maintenance does not stop this: its clients would wait forever.
+    /// A server that is being given back does not count, because no task may change it.
     var fenceFormerPrimary: Action? {
         for server in view.settings.servers where server.name != present && !server.isLeaving && [.left, .fenced].contains(server.standing)
         {
