@@ -170,7 +170,7 @@ package final class Log: Sendable {
 
     /// Does one step of the append thread's work on the caller's thread: carries out all submitted writes or, if there are none, the work
     /// for idle times. For tests and simulations; the log must not have been started.
-    package func step() throws(LogError) -> [LogCompletion] { try handle(queue.take(idleMilliseconds: 0)) }
+    package func step() throws(LogError) -> [LogCompletion] { try handle(queue.take(upTo: .max, idleMilliseconds: 0)) }
 
     private func handle(_ wake: AppendQueue.Wake) throws(LogError) -> [LogCompletion] {
         let commit = commit.load(ordering: .relaxed)

@@ -24,6 +24,21 @@ import Testing
         }
     }
 
+    @Test func `the first megabytes of a long queue are completed without waiting for the others`() throws {
+        try withDirectory { directory in
+            var sample = SampleLog()
+            sample.segment()
+            for _ in 0..<12 { sample.transaction(rowBytes: 1_000_000) }
+            let log = try Log.open(directory: directory, options: LogOptions(name: "n1"))
+            for entry in sample.entries { log.submit(LogWrite(entries: [entry])) }
+            let groups = Mutex<[[UInt64]]>([])
+            log.start(completion: { group in groups.withLock { $0.append(group.map(\.lastIndex)) } }, failure: { Issue.record($0) })
+            log.stop()
+            #expect(groups.withLock { $0 } == [Array(1...6), Array(7...11), [12, 13]])
+            try expectLog(try Log.open(directory: directory, options: LogOptions(name: "n1")), holds: sample.entries)
+        }
+    }
+
     @Test("writes from several threads are completed in order and are there again")
     func thread() throws {
         try withDirectory { directory in

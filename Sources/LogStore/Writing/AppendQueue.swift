@@ -1,7 +1,7 @@
 import Common
 import Synchronization
 
-/// Writes on their way to the append thread: any thread puts them in, and one takes all that there are.
+/// Writes on their way to the append thread: any thread puts them in, and one takes them in groups.
 final class AppendQueue: @unchecked Sendable {  // The monitor guards what changes.
     enum Wake {
         case writes([LogWrite])
@@ -10,6 +10,10 @@ final class AppendQueue: @unchecked Sendable {  // The monitor guards what chang
         /// The queue is closed and empty.
         case closed
     }
+
+    /// A group for one sync ends when it has this many bytes: a quarter of what a leader has in flight. If one sync took all of that, the disk
+    /// would have nothing to do for a round trip after each sync.
+    static let groupBytes: UInt64 = 4 << 20
 
     private let monitor = Monitor()
     private var writes: [LogWrite] = []
@@ -36,20 +40,24 @@ final class AppendQueue: @unchecked Sendable {  // The monitor guards what chang
         monitor.changed()
     }
 
-    /// Takes all writes.
+    /// Takes the oldest writes.
     ///
-    /// - Parameter idleMilliseconds: how long to wait for the first one.
-    func take(idleMilliseconds: UInt64) -> Wake {
+    /// - Parameters:
+    ///   - limit: bytes of payload, more than 0. The write that reaches them is the last one.
+    ///   - idleMilliseconds: how long to wait for the first one.
+    func take(upTo limit: UInt64 = groupBytes, idleMilliseconds: UInt64) -> Wake {
         monitor.locked {
             if idleMilliseconds > 0, writes.isEmpty, !isClosed {
                 let deadline = MonotonicTime.inMilliseconds(idleMilliseconds)
                 while writes.isEmpty, !isClosed, monitor.wait(until: deadline) {}
             }
-            if !writes.isEmpty {
-                defer { writes = [] }
-                return .writes(writes)
-            }
-            return isClosed ? .closed : .idle
+            guard !writes.isEmpty else { return isClosed ? .closed : .idle }
+            var (count, total) = (0, UInt64(0))
+            while count < writes.count, total < limit { (count, total) = (count + 1, total + writes[count].byteCount) }
+            var group = writes
+            writes = Array(group[count...])
+            group.removeLast(writes.count)
+            return .writes(group)
         }
     }
 

@@ -13,7 +13,7 @@ extension IntegrationTests {
         private static let windowBytes = 16 << 20
         private static let rowBytes = 1_000_000
         private static let bulkRows: UInt64 = isLongRun ? 256 : 24
-        private static let rounds = isLongRun ? 3 : 1
+        private static let rounds = isLongRun ? 5 : 1
         /// How long the leader has to stay, once under load and once without.
         private static let time = Duration.seconds(isLongRun ? 300 : 4)
 
