@@ -96,14 +96,19 @@ extension MySQLServer {
 
     /// Waits until this replica has applied a GTID set.
     ///
+    /// - Parameter deadline: how long the replica may apply none of the missing transactions. Its speed depends on the other tests.
     /// - Throws: `CommandFailed` with the output of `SHOW REPLICA STATUS`.
     func waitToApply(_ gtidSet: String, within deadline: Duration = .seconds(120)) async throws {
         let seconds = deadline.components.seconds
-        let outcome = try await query("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(gtidSet)', \(seconds))", within: deadline + .seconds(10))
-        guard outcome == [["0"]] else {
+        let missing = "SELECT HEX(GTID_SUBTRACT('\(gtidSet)', @@global.gtid_executed))"
+        while true {
+            let wait = "\(missing); SELECT WAIT_FOR_EXECUTED_GTID_SET('\(gtidSet)', \(seconds))"
+            let rows = try await query(wait, within: deadline + .seconds(10))
+            if rows.last == ["0"] { return }
+            guard try await query(missing).first == rows.first else { continue }
             let executed = try await executedGTIDSet()
             throw CommandFailed(
-                description: "\(name) has not applied \(gtidSet) within \(deadline), but \(executed). \(try await replicaStatus())")
+                description: "\(name) has applied nothing of \(gtidSet) for \(deadline); it has \(executed). \(try await replicaStatus())")
         }
     }
 
