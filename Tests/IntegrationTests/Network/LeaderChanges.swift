@@ -21,7 +21,10 @@ struct LeaderChanges: CustomStringConvertible {
         in site: Site, _ rows: WritingClients, _ fault: (Int) async throws -> Void
     ) async throws -> (lost: Int, watches: [StatusWatch]) {
         let lost = try await site.leaderIndex()
-        let watches = site.cluster.nodes.indices.filter { $0 != lost }.map { StatusWatch(site.cluster.nodes[$0]) }
+        let others = site.cluster.nodes.indices.filter { $0 != lost }
+        try await site.network.waitForDelivery(between: others)
+        guard try await site.leaderIndex() == lost else { return try await measure(in: site, rows, fault) }
+        let watches = others.map { StatusWatch(site.cluster.nodes[$0]) }
         try await eventually("the others to be watched") { watches.allSatisfy { !$0.sightings.isEmpty } }
         let began = ContinuousClock.now
         try await fault(lost)

@@ -1,4 +1,5 @@
 import Glibc
+import TestSupport
 import Testing
 
 /// Machines of a simulated network. Each is a network namespace with an interface eth0, which is connected to a bridge in one more namespace.
@@ -53,6 +54,19 @@ final class NamespaceNetwork: Sendable {
     /// Gives a member's network these faults and no others, all at the same moment.
     func apply(_ faults: [NetworkFault], to member: Int) async throws {
         try await load(faults.flatMap(\.rules), at: member)
+    }
+
+    /// Waits until TCP has delivered what these members have sent to each other. After a fault it does not try again at once.
+    func waitForDelivery(between places: [Int]) async throws {
+        for from in places {
+            for to in places where to != from {
+                let sockets = "ss -Htn state established state syn-sent dst \(members[to].address)"
+                try await eventually("the packets from \(members[from].address) to arrive at \(members[to].address)") {
+                    // The third column has the bytes that are not acknowledged.
+                    (try? await members[from].space.run(sockets + " | awk '{ bytes += $3 } END { exit NR == 0 || bytes > 0 }'")) != nil
+                }
+            }
+        }
     }
 
     /// Gives a member's network these faults while `body` runs, in addition to its other ones.
