@@ -100,17 +100,20 @@ extension IntegrationTests {
 
         @Test("account changes and a leader's death do not make a sound primary look dead")
         func accountChanges() async throws {
-            let servers = try await Site.forFailover()
+            let servers = try await Site.forFailover(options: ["--performance-schema=ON"])
+            let dumpers = "SELECT COUNT(*) FROM performance_schema.user_variables_by_thread WHERE variable_name = 'replica_uuid'"
             let clients = servers.failoverClients()
             let epoch = try await servers.report().primary.epoch
             try await clients.write {
                 for number in 0..<10 {
                     try await clients.nextCommit(after: .now)
+                    // Nobody can log in while the change waits, and a node that has just started has not logged in yet.
+                    try await eventually("the dump and a standby of each node") { try await servers["db1"].value(dumpers) == "4" }
                     let leader = try await servers.cluster.waitForLeader()
                     leader.signal(SIGSTOP)
                     async let change: Void = servers["db1"].execute("CREATE USER u\(number); GRANT SELECT ON safe.* TO u\(number)")
                     await leader.kill()
-                    try await change
+                    do { try await change } catch { throw CommandFailed(description: "round \(number): \(error)\n\(servers.cluster.logs)") }
                     try await leader.start()
                 }
             }
