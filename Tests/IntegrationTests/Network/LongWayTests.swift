@@ -39,7 +39,8 @@ extension IntegrationTests {
                     format:
                         "80 ms: %.1f MB/s, %.0f %% of what is possible: the window allows %.1f MB/s, this machine without delay %.1f MB/s",
                     median, ratio * 100, window, nearMedian))
-            #expect(ratio >= Self.leastRatio, "\(far), without delay \(near)")
+            print("80 ms: the rounds had \(far.map { Int($0) }) MB/s, and \(near.map { Int($0) }) without delay")
+            #expect(ratio >= Self.leastRatio)
 
             let clock = ContinuousClock()
             try await site.writeRows(bytes: 16 << 10) { rows in
@@ -68,6 +69,8 @@ extension IntegrationTests {
             let before = try await site.committedRows()
             #expect(try await leader.request("POST", "/v1/upstream/stop", "{}").status == 200)
             try await site.primary.execute("CALL network.write_bulk(\(Self.bulkRows), \(Self.rowBytes))")
+            // The primary does not sync. Without this, the kernel would write its gigabytes during some of the measurements.
+            if isLongRun { try await Command.succeed("/bin/sync", ["--file-system", site.primary.folder.path("data")]) }
             #expect(try await leader.request("POST", "/v1/upstream/start", "{}").status == 200)
             let watch = StatusWatch(leader)
             let wanted = before + Self.bulkRows
