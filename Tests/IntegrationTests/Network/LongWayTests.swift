@@ -17,8 +17,8 @@ extension IntegrationTests {
         /// How long the leader has to stay, once under load and once without.
         private static let time = Duration.seconds(isLongRun ? 300 : 4)
 
-        @Test("80 ms away from each other, nodes commit what the window allows, and the leader stays")
-        func longWay() async throws {
+        @Test("80 ms away from each other, nodes commit what the window allows")
+        func speed() async throws {
             let site = try await Site.onMachines(isRelayed: true)
             let watches = site.cluster.nodes.map { StatusWatch($0) }
             let leader = try await site.leaderIndex()
@@ -41,7 +41,15 @@ extension IntegrationTests {
                     median, ratio * 100, window, nearMedian))
             print("80 ms: the rounds had \(far.map { Int($0) }) MB/s, and \(near.map { Int($0) }) without delay")
             #expect(ratio >= Self.leastRatio)
+            try await expectNoElections(in: site, leader: leader, watches: watches)
+        }
 
+        @Test("80 ms away from each other, nodes keep their leader, under load and without")
+        func leaderStays() async throws {
+            let site = try await Site.onMachines(isRelayed: true)
+            let watches = site.cluster.nodes.map { StatusWatch($0) }
+            let leader = try await site.leaderIndex()
+            for link in site.links { link.setDelay(Self.roundTrip / 2) }
             let clock = ContinuousClock()
             try await site.writeRows(bytes: 16 << 10) { rows in
                 let commit = try await rows.firstCommit(after: .now)
@@ -55,8 +63,12 @@ extension IntegrationTests {
             }
             try await site.settleNodes()
             try await clock.sleep(for: Self.time)
+            try await expectNoElections(in: site, leader: leader, watches: watches)
+        }
+
+        private func expectNoElections(in site: Site, leader: Int, watches: [StatusWatch]) async throws {
             let terms = Set(watches.flatMap(\.sightings).map(\.term))
-            print("80 ms: terms \(terms) in \(Self.time) under load and \(Self.time) without")
+            print("80 ms: terms \(terms)")
             // On a busy machine a leader may be silent for longer than an election timeout, but not again and again.
             #expect(terms.count <= (isLongRun ? 1 : 3), "there were elections")
             #expect(try await site.leaderIndex() == leader || terms.count > 1)
