@@ -242,13 +242,23 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                 stopTasks()
                 monitor.locked { (shared.status, shared.lacksCandidate) = (FailoverStatus(), false) }
             }
-            guard role.isLeader else { continue }
+            guard role.isLeader else {
+                watch.hurry(mayPrimaryOpenSoon)
+                continue
+            }
             // One decision often allows the next at once.
             while decide(in: role.term) || tendHooks(in: role.term) {}
             let step = committed.snapshot.state.settings.failover.primary?.step ?? .open
             let isChanging = step != .open || hooks.wanted.contains { hookRunner?.isRunning($0) == true }
             monitor.locked { shared.isChanging = isChanging }
         }
+    }
+
+    /// Whether the leader may let the primary accept writes at any moment: it is new or has restarted, or a planned change can be given up.
+    /// A follower must see that soon. A load balancer asks the nodes in turn, and would disconnect its clients again after an old answer.
+    private var mayPrimaryOpenSoon: Bool {
+        committed.snapshot.state.settings.failover.primary?.step == .leaving
+            || openPrimary.flatMap { watch.answers[$0] }?.facts.isYetToBeOpened == true
     }
 
     /// Carries out one decision.

@@ -19,16 +19,33 @@ extension IntegrationTests.LongFailover {
             for fault in [PrimaryFault.killed, .cutOff, .standingStill] {
                 let former = try await servers.settleServers()
                 async let promotion = Self.waitForPromotion(in: servers)
+                async let disagreement = Self.disagreement(aboutPrimary: former == "db1" ? "db2" : "db1", in: servers)
                 try await fault.strike(servers, clients)
                 let wait = try await clients.nextCommit(after: promotion, notAt: former)
                 print("\(fault.rawValue): the load balancer's clients wrote \(wait) after the promotion")
-                #expect(wait < .seconds(1))
+                #expect(wait < .seconds(1), "\(balancer.log)")
+                // Two failed checks after a good one take 400 ms. HAProxy would then close the connections to the new primary.
+                let time = try await disagreement
+                print("\(fault.rawValue): the nodes disagreed for \(time)")
+                #expect(time < .milliseconds(400))
                 try await eventually("readers to be at the replica") {
                     try await MySQLServer.run("SELECT @@port", at: balancer.replicasPort) == [["\(servers[former].port)"]]
                 }
             }
         }
         try await servers.expectAll(clients)
+    }
+
+    /// Waits until all nodes send writers to a server, and returns the time between the first and the last of them.
+    private static func disagreement(aboutPrimary name: String, in servers: Site) async throws -> Duration {
+        var times: [String: ContinuousClock.Instant] = [:]
+        try await eventually("all nodes to send writers to \(name)", pausingUpTo: .milliseconds(50)) {
+            for node in servers.cluster.nodes where times[node.name] == nil {
+                if try await node.get("/v1/servers/\(name)/primary").status == 200 { times[node.name] = .now }
+            }
+            return times.count == servers.cluster.nodes.count
+        }
+        return try #require(times.values.max()) - #require(times.values.min())
     }
 
     /// Waits until another server is the primary, and returns when that was.
