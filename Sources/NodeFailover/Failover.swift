@@ -188,6 +188,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     package func settingsChanged(_ settings: FailoverSettings) {
         watch.setServers(settings.servers.compactMap(target))
+        watch.setPrimary(settings.openPrimary?.name)
         wake()
     }
 
@@ -240,25 +241,16 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                 hooks = HookSchedule(for: hookRunner?.hook)
                 hookRunner?.keep(only: [])
                 stopTasks()
+                watch.hurry(false)
                 monitor.locked { (shared.status, shared.lacksCandidate) = (FailoverStatus(), false) }
             }
-            guard role.isLeader else {
-                watch.hurry(mayPrimaryOpenSoon)
-                continue
-            }
+            guard role.isLeader else { continue }
             // One decision often allows the next at once.
             while decide(in: role.term) || tendHooks(in: role.term) {}
             let step = committed.snapshot.state.settings.failover.primary?.step ?? .open
             let isChanging = step != .open || hooks.wanted.contains { hookRunner?.isRunning($0) == true }
             monitor.locked { shared.isChanging = isChanging }
         }
-    }
-
-    /// Whether the leader may let the primary accept writes at any moment: it is new or has restarted, or a planned change can be given up.
-    /// A follower must see that soon. A load balancer asks the nodes in turn, and would disconnect its clients again after an old answer.
-    private var mayPrimaryOpenSoon: Bool {
-        committed.snapshot.state.settings.failover.primary?.step == .leaving
-            || openPrimary.flatMap { watch.answers[$0] }?.facts.isYetToBeOpened == true
     }
 
     /// Carries out one decision.

@@ -95,6 +95,9 @@ package final class ServerMonitor: Sendable {
         for watcher in old { watcher.stop() }
     }
 
+    /// Names the server to which load balancers send writers; nil if there is none.
+    func setPrimary(_ primary: String?) { for (name, watcher) in watchers { watcher.setPrimary(name == primary) } }
+
     /// Asks all servers more often while a change of the primary is under way.
     func hurry(_ isHurried: Bool) {
         let watchers = state.withLock { state -> [ServerPoller] in

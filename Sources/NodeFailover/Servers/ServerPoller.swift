@@ -26,7 +26,14 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var outages = LinkOutages()
         var isAsked = false
         var isHurried: Bool
+        var isPrimary = false
+        /// Since when it is the primary and answers that it is read-only or in offline mode.
+        var refusesSince: NIODeadline?
         var isStopped = false
+
+        /// Whether a primary may accept writes soon. All nodes must then see that at about the same time: a load balancer asks them in turn,
+        /// and would disconnect its clients again after an old answer.
+        var mayOpenSoon: Bool { refusesSince.map { NIODeadline.now() - $0 < ServerPoller.openingTime } ?? false }
 
         /// Notes a sign of life.
         mutating func see() {
@@ -42,6 +49,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// The pause between two questions, in milliseconds.
     private static let interval: UInt64 = 1000
     private static let hurriedInterval: UInt64 = 100
+    /// A primary that refuses writes for longer than this probably waits for a person, so it is asked at the usual interval again.
+    private static let openingTime = TimeAmount.seconds(30)
     /// The pause between two attempts to reach a server that gives no sign of life, in milliseconds.
     private static let retryInterval: UInt64 = 200
     /// The pause between two new logins, and between the second and third attempt if they fail, in milliseconds.
@@ -123,6 +132,11 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         if isHurried { ask() }
     }
 
+    func setPrimary(_ isPrimary: Bool) {
+        let wasPrimary = monitor.locked { exchange(&shared.isPrimary, with: isPrimary) }
+        if isPrimary, !wasPrimary { ask() }
+    }
+
     func stop() {
         monitor.locked {
             shared.isStopped = true
@@ -166,7 +180,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let hasNews = take(facts, hasTask: hasTask, askedAt: begin)
             if problem != nil { logger.notice("the MySQL server \(target.name) answers again") }
             problem = nil
-            return (session != nil && monitor.locked { shared.isHurried } ? Self.hurriedInterval : Self.interval, hasNews)
+            let isUrgent = monitor.locked { shared.isHurried || shared.mayOpenSoon }
+            return (session != nil && isUrgent ? Self.hurriedInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
             session = nil
@@ -226,6 +241,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let last = shared.answer
             shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
             shared.answeredAt = .now()
+            shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil
             shared.see()
             return facts != last?.facts || hasTask != last?.hasTask
         }

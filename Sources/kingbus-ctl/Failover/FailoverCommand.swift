@@ -181,8 +181,7 @@ struct FailoverCommand: AsyncParsableCommand {
             return try await client.get("/v1/servers")
         }
 
-        /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times:
-        /// the leader more often, and the others once a second.
+        /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times.
         static func waitForWrites(
             to name: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
         ) async throws(ClusterError) {
