@@ -17,10 +17,10 @@ struct DelayedConnection {
     /// Waits up to 50 ms until bytes arrive or can be sent, and reads those that have arrived.
     ///
     /// - Parameters:
-    ///   - delay: in microseconds.
     ///   - isDeaf: whether the bytes of the client stay where they are.
+    ///   - delay: called when bytes were read, because a test may have changed the delay during the wait.
     /// - Returns: false after an error.
-    mutating func receive(delay: UInt64, isDeaf: Bool) -> Bool {
+    mutating func receive(isDeaf: Bool, delay: () -> Duration) -> Bool {
         let open = ways.indices.dropFirst(isDeaf ? 1 : 0)
         let start = Self.now
         var waiting = ways[open].flatMap { way in
@@ -32,7 +32,7 @@ struct DelayedConnection {
         let next = ways[open].compactMap { $0.isFull ? nil : $0.firstDue }.min()
         let milliseconds = next.map { $0 <= start ? 0 : min(($0 - start + 999) / 1000, 50) } ?? 50
         guard poll(&waiting, nfds_t(waiting.count), Int32(milliseconds)) >= 0 || errno == EINTR else { return false }
-        for (place, index) in open.enumerated() where waiting[2 * place].revents != 0 { ways[index].receive(due: Self.now + delay) }
+        for (place, index) in open.enumerated() where waiting[2 * place].revents != 0 { ways[index].receive(delay: delay) }
         return true
     }
 
@@ -69,7 +69,7 @@ struct DelayedConnection {
 
         var firstDue: UInt64? { delivered < chunks.count ? chunks[delivered].due : nil }
 
-        mutating func receive(due: UInt64) {
+        mutating func receive(delay: () -> Duration) {
             var failure: Int32 = 0
             let bytes = [UInt8](unsafeUninitializedCapacity: 256 << 10) { buffer, count in
                 let received = recv(from, buffer.baseAddress, buffer.count, 0)
@@ -78,6 +78,7 @@ struct DelayedConnection {
             }
             if failure == EAGAIN || failure == EINTR { return }
             hasEnded = bytes.isEmpty
+            let due = DelayedConnection.now + UInt64(delay() / .microseconds(1))
             // An empty chunk marks the end.
             chunks.append((max(due, chunks.last?.due ?? 0), bytes[...]))
         }

@@ -128,8 +128,7 @@ final class Link: Sendable {
         var bytes = DelayedConnection(client: node, server: server)
         // A fault that begins during the wait for bytes must also stop these bytes. So there is a check before each step.
         while waitToPass(&connection) {
-            let delay = UInt64(state.withLock { $0.delay } / .microseconds(1))
-            guard bytes.receive(delay: delay, isDeaf: connection.isStruck), waitToPass(&connection),
+            guard bytes.receive(isDeaf: connection.isStruck, delay: { state.withLock { $0.delay } }), waitToPass(&connection),
                 bytes.deliver(isDeaf: connection.isStruck)
             else { return }
         }
