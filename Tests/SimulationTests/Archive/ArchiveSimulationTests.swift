@@ -15,7 +15,7 @@ struct ArchiveSimulationTests {
     @Test func `the archive keeps its invariants, and catches up in the end`() {
         var totals = ArchiveSimulation.Totals()
         var violations = 0
-        for seed in Self.seed.map({ $0..<$0 + 1 }) ?? Self.first..<Self.first + Self.count where violations < 10 {
+        for seed in Self.seed.map({ [$0] }) ?? Array(Self.first..<Self.first + Self.count) where violations < 10 {
             let simulation = ArchiveSimulation(seed: seed)
             let violation = simulation.run()
             totals.merge(simulation.totals, uniquingKeysWith: +)

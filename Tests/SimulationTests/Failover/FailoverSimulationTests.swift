@@ -14,7 +14,7 @@ struct FailoverSimulationTests {
     @Test func `no commit that a client was told about is lost when the primary changes`() {
         var totals = FailoverSimulation.Totals()
         var violations = 0
-        for seed in Self.seed.map({ $0..<$0 + 1 }) ?? Self.first..<Self.first + Self.count where violations < 10 {
+        for seed in Self.seed.map({ [$0] }) ?? Array(Self.first..<Self.first + Self.count) where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
             let violation = simulation.run()
             totals.changes += simulation.totals.changes
