@@ -46,6 +46,11 @@ package struct RowFilter: Sendable {
         "the binlog does not name the thread of these rows, which --thread needs (MariaDB does since 11.5); select them with --gtid, "
         + "--since or --changed instead"
 
+    /// Why `--thread` cannot be decided for rows that a replica has logged.
+    package static let replicatedThread: String =
+        "this server got these rows as a replica, and has not logged their thread, which --thread needs; read the log of a node or of "
+        + "the server that wrote them, leave them out with --since, or select with --gtid instead"
+
     /// Whether the changes of a connection are selected.
     package func wants(thread: UInt64) -> Bool {
         guard !threads.isEmpty else { return true }

@@ -9,6 +9,8 @@ package struct TransactionHead {
     package let commitTime: UInt64
     /// The header of the event.
     package let header: EventHeader
+    /// See `GTIDEvent.isReplicated`.
+    package private(set) var isReplicated: Bool = false
 
     /// - Parameter commitTime: nil if only the seconds in the header are known.
     package init(_ header: EventHeader, gtid: GTID? = nil, mariaDBGTID: MariaDBGTID? = nil, commitTime: UInt64? = nil) {
@@ -18,8 +20,22 @@ package struct TransactionHead {
         self.header = header
     }
 
+    /// The head of a transaction that begins with a GTID event of MySQL.
+    package init(_ header: EventHeader, _ event: GTIDEvent) {
+        self.init(header, gtid: event.gtid, commitTime: event.commitTime)
+        isReplicated = event.isReplicated
+    }
+
     /// The GTID as text; nil for a transaction without one.
     package var name: String? { gtid?.description ?? mariaDBGTID?.description }
+}
+
+extension GTIDEvent {
+    /// Whether another server committed the transaction first; always false before MySQL 8.0.
+    ///
+    /// Its BEGIN then does not name the client's thread. Replicas of 8.0.33, 8.4 and 9.7 log that of their applier there, or that of an earlier
+    /// statement. XA START and other statements keep their thread, and so does BEGIN in 5.7.
+    package var isReplicated: Bool { originalCommitTimestamp != immediateCommitTimestamp }
 }
 
 extension TransactionFilter {

@@ -72,7 +72,7 @@ extension FileWalk {
         guard let header = try? EventHeader(decoding: event) else { return nil }
         if let gtid = transaction.mariaDBGTID { return TransactionHead(header, mariaDBGTID: gtid) }
         guard let group = try? GTIDEvent(decoding: event, checksum: reader.checksum) else { return nil }
-        return TransactionHead(header, gtid: group.gtid, commitTime: group.commitTime)
+        return TransactionHead(header, group)
     }
 
     /// Whether a QUERY event is a BEGIN.

@@ -255,7 +255,7 @@ package struct FileWalk: ~Copyable {
         switch header.type {
         case .gtid, .anonymousGTID, .gtidTagged:
             let event = try GTIDEvent(decoding: reader.head, checksum: reader.checksum)
-            return TransactionHead(header, gtid: event.gtid, commitTime: event.commitTime)
+            return TransactionHead(header, event)
         case .mariaDBGTID:
             return TransactionHead(header, mariaDBGTID: try MariaDBGTIDEvent(decoding: reader.head, checksum: reader.checksum).gtid)
         default: return action == .begins || action == .whole ? TransactionHead(header) : nil

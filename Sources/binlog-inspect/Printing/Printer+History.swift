@@ -45,7 +45,7 @@ extension Printer {
         } else {
             scratch.append(contentsOf: transaction.gtid)
         }
-        if let thread = transaction.threadID {
+        if let thread = transaction.clientThread {
             scratch.append("  thread ")
             scratch.append(decimal: thread)
         }

@@ -109,7 +109,7 @@ extension Printer {
             scratch.append(contentsOf: transaction.gtid)
         }
         scratch.append(" ")
-        if let thread = transaction.threadID { scratch.append(spacePadded: thread, width: 7) } else { scratch.append("      -") }
+        if let thread = transaction.clientThread { scratch.append(spacePadded: thread, width: 7) } else { scratch.append("      -") }
         scratch.append(" ")
         scratch.append(spacePadded: changes.rowCount, width: 8)
         for (index, part) in changes.parts.enumerated() {

@@ -260,6 +260,7 @@ struct Printer: ~Copyable {
         transaction.isAnnounced = true
         if namesTransactions { group.gtid?.appendText(to: &transaction.gtid) }
         transaction.commitTime = group.commitTime
+        transaction.hasLostThread = group.isReplicated
         if options.format == .text || options.format == .sql { EventText.appendTransaction(group, with: &times, to: &transaction.heading) }
         if showsEveryEvent, place != nil { EventText.appendDetails(group, to: &details) }
     }
@@ -324,6 +325,7 @@ struct Printer: ~Copyable {
         if !transaction.isAnnounced, Self.isBegin(query.query) || options.format == .transactions && !transaction.isInside {
             transaction.begin()
         }
+        if transaction.hasLostThread, transaction.isAnnounced { transaction.hasLostThread = query.query.spells("BEGIN") }
         transaction.isAnnounced = false
         transaction.threadID = UInt64(query.threadID)
         if options.format != .sql, options.format != .summary { transaction.charset = clientText.charset(of: query) }
@@ -446,10 +448,12 @@ struct Printer: ~Copyable {
         let action = head.event.action
         var isWanted = table.isWanted && (!selectsKinds || options.rows.wants(action.kind))
         if selectsThreads, isWanted || table.lacksNames {
-            guard let thread = transaction.threadID else { throw CodecError(.unsupported, at: 0, RowFilter.unknownThread) }
+            guard let thread = transaction.clientThread else {
+                throw CodecError(.unsupported, at: 0, transaction.hasLostThread ? RowFilter.replicatedThread : RowFilter.unknownThread)
+            }
             isWanted = options.rows.wants(thread: thread) && isWanted
         }
-        if selectsChanges, action.kind == .update, transaction.threadID.map(options.rows.wants(thread:)) != false {
+        if selectsChanges, action.kind == .update, transaction.clientThread.map(options.rows.wants(thread:)) != false {
             try checkChanges(head.decoded(event, checksum: checksum), table)
         }
         if options.format == .summary, !hasConditions, head.hasOneRow(event, checksum: checksum) {

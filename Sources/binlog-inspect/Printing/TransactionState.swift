@@ -16,8 +16,10 @@ struct TransactionState: ~Copyable {
     var isAnnounced = false
     /// Whether it has had its BEGIN or XA START, so that a statement does not end it. Only `--format transactions` sets this.
     var isInside = false
-    /// The connection that wrote it, if it is known.
+    /// The thread that the binlog names, if there is one.
     var threadID: UInt64?
+    /// Whether a replica has logged it with a BEGIN, so that ``threadID`` may be that of any connection.
+    var hasLostThread = false
     /// The client's character set, from the last QUERY event of the transaction.
     var charset = Charset.unknown
     /// The statement of the next row events, in UTF-8; empty if the server does not log it.
@@ -34,6 +36,9 @@ struct TransactionState: ~Copyable {
     /// Whether its XA END was printed.
     var hasXAEnded = false
 
+    /// The connection that wrote it, if it is known.
+    var clientThread: UInt64? { hasLostThread ? nil : threadID }
+
     /// Begins a transaction.
     mutating func begin() {
         Self.clear(&gtid)
@@ -43,6 +48,7 @@ struct TransactionState: ~Copyable {
         isAnnounced = false
         isInside = false
         threadID = nil
+        hasLostThread = false
         charset = .unknown
         forgetStatement()
         counts = Counts()

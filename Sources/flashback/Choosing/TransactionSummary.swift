@@ -141,6 +141,7 @@ struct SummaryOutput: ReversedOutput, ~Copyable {
         } else {
             let event = try GTIDEvent(decoding: event, checksum: checksum)
             open.gtid = event.gtid
+            if event.isReplicated { open.thread = nil }
             open.time = header.commitTime(recorded: event.commitTime) / 1_000_000
         }
         endTransaction()

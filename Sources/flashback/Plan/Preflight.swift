@@ -310,6 +310,7 @@ struct Preflight: ~Copyable {
             gtid: head.gtid, mariaDBGTID: head.mariaDBGTID, isInPart: isInPart, isKept: !isWanted || isLater, begin: offset)
         next.isLater = isWanted && isLater
         next.isOfOtherServer = later.serverID.map { $0 != head.header.serverID } ?? false
+        next.isReplicated = head.isReplicated
         next.isMissed = !isOfInputs && stop == nil && options.transactions.wants(head)
         walk.beginTransaction(head, isWanted: !next.isKept)
         planner.begin(consume next, of: input, planner.format)

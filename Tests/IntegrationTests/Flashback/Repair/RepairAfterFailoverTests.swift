@@ -1,0 +1,43 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests.FlashbackAfterWrites {
+    @Test("the threads that a new primary has logged as a replica select nothing", arguments: ["OFF", "ON"])
+    func threadsOfReplica(compression: String) async throws {
+        let source = try await MySQLServer.start("source")
+        let replica = try await MySQLServer.start(
+            "promoted", options: ["--replica-parallel-workers=1", "--binlog-transaction-compression=\(compression)"])
+        let (former, promoted) = (RepairedServer(source), RepairedServer(replica))
+        try await source.create()
+        try await replica.replicate(fromPort: source.port)
+        try await former.begin(with: RepairedServer.items(2))
+        let thread = try await former.run("UPDATE t SET price=0; SELECT CONNECTION_ID()").joined()
+        let other = try await former.run("CREATE TABLE other (id INT PRIMARY KEY); SELECT CONNECTION_ID()").joined()
+        try await former.run("UPDATE t SET stock=4 WHERE id=1")
+        try await former.run("UPDATE t SET stock=3 WHERE id=2")
+        try await replica.waitToApply(try await source.executedGTIDSet())
+        try await replica.execute("STOP REPLICA; RESET REPLICA ALL")
+
+        let repair = ["--repair", promoted.url, "--table", "fb.t", "--yes"]
+        let file = try #require(try replica.binlogFiles.last)
+        let unnamed = try await Command.flashback(repair + ["--since", "-1h", "--changed", "stock"])
+        #expect(unnamed.status == .code(64) && unnamed.errors.contains("name the accident with --gtid;"), "\(unnamed.errors)")
+        for number in [thread, other] {
+            let refused = try await Command.flashback(repair + ["--thread", number])
+            #expect(refused.status != .code(0) && (refused.text + refused.errors).contains("as a replica"), "\(refused.errors)")
+        }
+        let inspect = try Repository.program("binlog-inspect")
+        for format in ["json", "summary"] {
+            let refused = try await Command.run(inspect, ["--format", format, "--thread", other, file])
+            #expect(refused.status == .code(1) && refused.errors.contains("as a replica"), "\(refused.errors)")
+        }
+        let lines = try await Command.run(inspect, ["--format", "transactions", file]).text.split(separator: "\n").suffix(4)
+        #expect(lines.map { String($0.split(separator: " ")[2]) } == ["-", other, "-", "-"], "\(lines)")
+        try await promoted.expect("SELECT * FROM t", ["1 0 4", "2 0 3"])
+
+        let repaired = try await Command.flashback(repair + ["--thread", thread] + source.binlogFiles)
+        #expect(repaired.status == .code(0), "\(repaired.errors)")
+        try await promoted.expect("SELECT * FROM t", ["1 10 4", "2 20 3"])
+    }
+}
