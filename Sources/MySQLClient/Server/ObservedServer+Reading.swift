@@ -182,7 +182,9 @@ extension ObservedServer {
         func value(_ name: String) -> String? { values[name] ?? values[ReplicationWords.oldName(of: name)] }
         semiSyncReplicas = value("rpl_semi_sync_source_clients").flatMap { Int($0) } ?? 0
         hasStoppedWaiting = waitsForACK && value("rpl_semi_sync_source_status") == "OFF"
-        isFull = value("threads_connected").flatMap { Int($0) } ?? 0 > self["max_connections"].flatMap { Int($0) } ?? .max
+        let connected = value("threads_connected").flatMap { Int($0) } ?? 0
+        let limit = self["max_connections"].flatMap { Int($0) } ?? .max
+        (isFull, hasFreeConnection) = (connected > limit, connected < limit)
     }
 
     /// Counts the warnings about a shutdown while commits waited (MY-011145), and about a wait that has timed out (MY-011153).

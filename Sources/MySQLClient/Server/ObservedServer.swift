@@ -35,6 +35,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var binlogBytes: UInt64 = 0
     /// Whether this connection is the spare one that MySQL keeps for administrators, because all others are in use.
     package var isFull = false
+    /// Whether a client without privileges can still connect. That ends one connection before ``isFull`` begins.
+    package var hasFreeConnection: Bool = true
     /// Whether semi-synchronous replication is switched on for its commits.
     package var waitsForACK = false
     /// Whether its commits do not wait although ``waitsForACK`` is true. MySQL stops waiting after a timeout, and leaves the switch on.

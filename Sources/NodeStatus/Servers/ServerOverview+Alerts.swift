@@ -68,6 +68,9 @@ extension ServerOverview {
         alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts), eventPrivileges(server, facts)]
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
+        } else if !isPrimary(server), let alert = replication(server, facts), alert.code == AlertCode.serverBehind.rawValue {
+            // The change waits for the chosen server to catch up. That its replication ends afterwards is no fault.
+            alerts.append(alert)
         }
         return alerts.compactMap(\.self)
     }
@@ -221,14 +224,13 @@ extension ServerOverview {
         // A person who lets it rejoin gives these up, whatever it was held for.
         let surplus = view.facts[name]?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
-        let errant =
-            server.isHeldForOwnTransactions
-            ? "See them with kingbus-ctl servers errant \(name). If they may stay only there, add --cover --force: that needs no copy and undoes nothing."
-            : ""
-        let steps = reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."
+        var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
+        if server.isHeldForOwnTransactions {
+            steps.insert("See them with kingbus-ctl servers errant \(name).", at: 0)
+            steps.append("If they may stay only there, add --cover --force to servers errant: that needs no copy and undoes nothing.")
+        }
         return AlertAnswer(
-            code: .serverHeld, message: "\(name) waits for a person: \(reason)",
-            hint: [steps, errant].filter { !$0.isEmpty }.joined(separator: " "))
+            code: .serverHeld, message: "\(name) waits for a person: \(reason)", hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
     }
 
     private func login(_ server: RegisteredServer) -> AlertAnswer? {
@@ -239,7 +241,7 @@ extension ServerOverview {
                     code: "server_login", message: "\(name) is in offline mode, and accepts no clients",
                     hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
-            guard view.facts[name]?.isFull == true else { return nil }
+            guard view.facts[name]?.hasFreeConnection == false else { return nil }
             return AlertAnswer(code: .serverLogin, message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
         }
         let hint =

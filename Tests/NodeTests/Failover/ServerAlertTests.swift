@@ -60,6 +60,13 @@ import Testing
         Case(
             title: "there is no primary", change: { _ = $0.closePrimary(of: 1, because: .request, at: 1) },
             alerts: ["no_primary", "server_returning"], text: "there is no primary"),
+        Case(
+            title: "the chosen server does not advance",
+            change: {
+                _ = $0.closePrimary(of: 1, because: .request, at: 1)
+                _ = $0.choosePrimary("db2", of: 2, at: 1)
+            }, seen: { last("db2", 10, &$0) { $0.executed = ServerSamples.set("db1:1-9") } },
+            alerts: ["no_primary", "server_returning", "server_behind"], text: "there is no primary"),
         Case(title: "semi-sync is off", seen: { $0.facts["db1"]!.waitsForACK = false }, alerts: ["primary_semi_sync"], text: "can be lost"),
         Case(
             title: "another replica acknowledges", seen: { $0.facts["db1"]!.semiSyncReplicas = 2 }, alerts: ["primary_semi_sync"],
@@ -85,7 +92,9 @@ import Testing
         Case(
             title: "a backup locks the primary", seen: { last("db1", 5, &$0) { $0.isLocked = true } }, alerts: ["primary_stuck"],
             text: "read lock"),
-        Case(title: "the primary is full", seen: { $0.facts["db1"]!.isFull = true }, alerts: ["server_login"], text: "no free connection"),
+        Case(
+            title: "the primary is full", seen: { $0.facts["db1"]!.hasFreeConnection = false }, alerts: ["server_login"],
+            text: "no free connection"),
         Case(
             title: "the primary logs only some databases", seen: { $0.facts["db1"]!.binlogFilters = ["binlog_ignore_db": "a"] },
             alerts: ["server_settings"], text: "Remove binlog_ignore_db from the my.cnf of db1"),
