@@ -68,9 +68,9 @@ extension ServerOverview {
         alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts), eventPrivileges(server, facts)]
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
-        } else if !isPrimary(server), let alert = replication(server, facts), alert.code == AlertCode.serverBehind.rawValue {
+        } else if !isPrimary(server), let alert = replication(server, facts) {
             // The change waits for the chosen server to catch up. That its replication ends afterwards is no fault.
-            alerts.append(alert)
+            if alert.code == AlertCode.serverBehind.rawValue || facts.channel?.applierError.isEmpty == false { alerts.append(alert) }
         }
         return alerts.compactMap(\.self)
     }

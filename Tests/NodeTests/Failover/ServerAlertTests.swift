@@ -25,6 +25,10 @@ import Testing
 
     private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { ($0.facts["db1"], $0.isPrimarySilent) = (nil, true) }
     private static let automatic: @Sendable (inout ClusterSettings) -> Void = { $0.failover.isAutomatic = true }
+    private static let chosen: @Sendable (inout ClusterSettings) -> Void = {
+        _ = $0.closePrimary(of: 1, because: .request, at: 1)
+        _ = $0.choosePrimary("db2", of: 2, at: 1)
+    }
 
     /// Lets a server give the same answer for some seconds.
     private static func last(
@@ -61,12 +65,16 @@ import Testing
             title: "there is no primary", change: { _ = $0.closePrimary(of: 1, because: .request, at: 1) },
             alerts: ["no_primary", "server_returning"], text: "there is no primary"),
         Case(
-            title: "the chosen server does not advance",
-            change: {
-                _ = $0.closePrimary(of: 1, because: .request, at: 1)
-                _ = $0.choosePrimary("db2", of: 2, at: 1)
-            }, seen: { last("db2", 10, &$0) { $0.executed = ServerSamples.set("db1:1-9") } },
+            title: "the chosen server does not advance", change: chosen,
+            seen: { last("db2", 10, &$0) { $0.executed = ServerSamples.set("db1:1-9") } },
             alerts: ["no_primary", "server_returning", "server_behind"], text: "there is no primary"),
+        Case(
+            title: "the chosen server cannot apply a transaction", change: chosen,
+            seen: { ($0.facts["db2"]!.channels[0].isApplying, $0.facts["db2"]!.channels[0].applierError) = (false, "error 1032") },
+            alerts: ["no_primary", "server_returning", "server_replication"], text: "there is no primary"),
+        Case(
+            title: "the chosen server has ended its replication", change: chosen, seen: { $0.facts["db2"]!.channels[0].isApplying = false },
+            alerts: ["no_primary", "server_returning"], text: "there is no primary"),
         Case(title: "semi-sync is off", seen: { $0.facts["db1"]!.waitsForACK = false }, alerts: ["primary_semi_sync"], text: "can be lost"),
         Case(
             title: "another replica acknowledges", seen: { $0.facts["db1"]!.semiSyncReplicas = 2 }, alerts: ["primary_semi_sync"],
