@@ -31,6 +31,7 @@ extension Flashback {
         }
         Console.show(CandidateText.lines(candidates, now: UInt64(time(nil))))
         let isNamed = !filter.gtid.isEmpty
+        if !isNamed { Console.show(CandidateText.doubts(candidates)) }
         if !isNamed, !target.isConfirmed { Console.show(RepairText.statements(verdict)) }
 
         var indices: Set<Int>?

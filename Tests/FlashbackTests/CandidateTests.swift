@@ -50,6 +50,18 @@ import ToolArguments
         #expect(try Choice([0], of: Candidates(blocked: [], log.walk), log.walk).gtidText == "0-1-101")
     }
 
+    @Test("a line says if it may have several connections: of unknown threads, or with one number at two servers")
+    func mixed() throws {
+        var log = Log()
+        for _ in 0..<20 { log.update("price", thread: 88) }
+        #expect(try CandidateText.doubts(Candidates(blocked: [], log.walk)).isEmpty)
+        log.transactions[19].serverID = 2
+        #expect(try log.list() == ["1 00:00:00 several 20 UPDATE shop.items: price (20 transactions of 1 row)"])
+        #expect(try Candidates(blocked: [], log.walk).total.mayHaveSeveralThreads)
+        for _ in 0..<20 { log.update("stock", thread: nil) }
+        #expect(try CandidateText.doubts(Candidates(blocked: [], log.walk)).joined().contains("may mix the accident"))
+    }
+
     @Test("a script on one thread is one line, and choosing it takes all of its transactions and no others")
     func script() throws {
         var log = Log()

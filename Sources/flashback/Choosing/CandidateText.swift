@@ -10,7 +10,8 @@ enum CandidateText {
     static func lines(_ candidates: Candidates, now: UInt64) -> [String] {
         let isToday = candidates.lines.allSatisfy { $0.first.time / secondsPerDay == now / secondsPerDay }
         let rows = candidates.lines.enumerated().map { index, line in
-            let thread = line.tally.threads.count > 1 ? "several" : line.first.thread.map { "\($0)" } ?? "-"
+            let isMixed = line.tally.mayHaveSeveralThreads && !line.tally.threads.isEmpty
+            let thread = isMixed ? "several" : line.first.thread.map { "\($0)" } ?? "-"
             return ["\(index + 1)", time(line.first.time, hasDate: !isToday), thread, line.tally.rowCount.grouped, changes(line)]
         }
         var lines = table([["", "TIME (UTC)", "THREAD", "ROWS", "CHANGE"]] + rows, rightAligned: [0, 3])
@@ -20,11 +21,21 @@ enum CandidateText {
         return lines
     }
 
+    /// A warning about lines with several transactions of unknown threads; empty if there is no such line.
+    static func doubts(_ candidates: Candidates) -> [String] {
+        guard candidates.lines.contains(where: { $0.tally.hasUnknownThread && $0.tally.transactionCount > 1 }) else { return [] }
+        return [
+            "This binlog lacks the threads of some transactions, so a line may mix the accident with right writes.",
+            "If the primary has changed since, add a node's data directory or the archive as the input: they have the threads.",
+        ]
+    }
+
     /// `5,214 transactions of 1 to 3 rows from 40 threads`.
     static func size(_ tally: Candidates.Tally) -> String {
         let rows = (tally.fewestRows == tally.mostRows ? "" : "\(tally.fewestRows.grouped) to ") + tally.mostRows.counting("row")
         let count = UInt64(tally.threads.count)
-        let threads = count > 1 ? " from \(count < Candidates.Tally.maxThreads ? "" : "at least ")\(count.counting("thread"))" : ""
+        let isExact = count < Candidates.Tally.maxThreads && !tally.hasUnknownThread
+        let threads = count > 1 ? " from \(isExact ? "" : "at least ")\(count.counting("thread"))" : ""
         return "\(tally.transactionCount.counting("transaction")) of \(rows)\(threads)"
     }
 

@@ -25,6 +25,8 @@ struct TransactionSummary {
     var mariaDBGTID: MariaDBGTID?
     /// Nil if the binlog does not name it.
     var thread: UInt64?
+    /// The server that wrote it first.
+    var serverID: UInt32 = 0
     /// Seconds since 1970.
     var time: UInt64 = 0
     /// The input and the byte at which it begins.
@@ -100,7 +102,7 @@ struct SummaryOutput: ReversedOutput, ~Copyable {
         let map = plan.plan.table
         let statement = plan.event.hasBefore ? (plan.event.hasAfter ? "UPDATE" : "DELETE") : "INSERT"
         let kind = TransactionSummary.Kind(table: TableName(database: map.database, table: map.table), statement: statement)
-        if rows.isEmpty { open.time = UInt64(header.timestamp) }
+        if rows.isEmpty { (open.time, open.serverID) = (UInt64(header.timestamp), header.serverID) }
         let known = rows.last { $0.kind == kind && $0.names.count == map.columns.count }
         let table = known ?? Rows(kind, map)
         if known == nil { rows.append(table) }

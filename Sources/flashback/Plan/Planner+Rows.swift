@@ -69,7 +69,7 @@ extension Planner {
         guard isSelected, let action = RowsEvent.action(of: type) else {
             return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
         }
-        if selectsThreads { checkThread(at: offset, input) }
+        if selectsThreads { checkThread(of: header, at: offset, input) }
         undo(action, table, at: input.place.order(at: offset))
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }

@@ -15,10 +15,11 @@ extension Planner {
             }
         guard let thread else { return }
         transaction.hasThread = true
-        if transaction.isReplicated, header.type == .query {
-            transaction.hasLostThread = try QueryEvent(decoding: head, checksum: checksum).query.spells("BEGIN")
+        transaction.thread = thread
+        if transaction.isReplicated, header.type == .query, try QueryEvent(decoding: head, checksum: checksum).query.spells("BEGIN") {
+            transaction.thread = nil
         }
-        if transaction.hasLostThread || options.rows.wants(thread: thread) {
+        if transaction.thread == nil || options.rows.wants(thread: thread) {
             if !transaction.isKept { list.keptBlocks.cut(to: transaction.keptList) }
         } else {
             (transaction.isKept, transaction.isMissed) = (true, false)
@@ -26,11 +27,17 @@ extension Planner {
         }
     }
 
-    /// Refuses selected rows whose thread is not known.
-    mutating func checkThread(at offset: UInt64, _ input: PlannedInput) {
-        if exchange(&transaction.hasLostThread, with: false) { block(at: offset, input, RowFilter.replicatedThread) }
-        guard !transaction.hasThread else { return }
+    /// Refuses the first selected rows of a transaction if their thread is not known, or if its number stands for connections to two servers.
+    mutating func checkThread(of header: EventHeader, at offset: UInt64, _ input: PlannedInput) {
+        guard !exchange(&transaction.isThreadChecked, with: true) else { return }
         transaction.hasThread = true
-        block(at: offset, input, RowFilter.unknownThread)
+        guard let thread = transaction.thread else {
+            return block(
+                at: offset, input, transaction.isReplicated ? RowFilter.replicatedThread : RowFilter.unknownThread, isOfThread: true)
+        }
+        guard let server = serverOfThread[thread] else { return serverOfThread[thread] = header.serverID }
+        guard server != header.serverID else { return }
+        let reason = "--thread \(thread) selects two connections, to the servers \(server) and \(header.serverID); add --server-id"
+        block(at: offset, input, reason, isOfThread: true)
     }
 }

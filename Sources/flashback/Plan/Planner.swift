@@ -36,6 +36,8 @@ struct Planner: ~Copyable {
     var undoesOthers = false
     /// The first transaction with selected rows that ``Transaction/isMissed``.
     var firstMissed: String?
+    /// For each number of `--thread`: the server_id of its first selected rows.
+    var serverOfThread: [UInt64: UInt32] = [:]
 
     var layout: EventLayout { format.layout }
     var isMariaDB: Bool { format.isMariaDB }
@@ -124,7 +126,10 @@ struct Planner: ~Copyable {
 
     /// Adds a reason why the transaction cannot be undone. If the transaction is kept, the reason only matters for undone changes before
     /// it.
-    mutating func block(at offset: UInt64, _ input: PlannedInput, _ reason: String, needsSchema: Bool = false, onlyCreates: Bool = false) {
+    mutating func block(
+        at offset: UInt64, _ input: PlannedInput, _ reason: String, needsSchema: Bool = false, onlyCreates: Bool = false,
+        isOfThread: Bool = false
+    ) {
         guard !transaction.isKept else {
             noteKeptChange(at: offset, input)
             if options.mustBeTail, !transaction.isLater, !undone.isEmpty {
@@ -140,7 +145,7 @@ struct Planner: ~Copyable {
         verdict.add(
             Verdict.Blocker(
                 gtid: transaction.name, file: input.path, position: offset, reason: reason, needsSchema: needsSchema,
-                isOfRows: transaction.hasRows, onlyCreates: onlyCreates))
+                isOfRows: transaction.hasRows, onlyCreates: onlyCreates, isOfThread: isOfThread))
     }
 
     /// The place of an event and the GTID of its transaction, as text for messages.

@@ -18,8 +18,10 @@ struct Transaction {
     var hasThread = false
     /// Whether the server got it as a replica.
     var isReplicated = false
-    /// Whether `--thread` has let it pass only because its thread is lost, and no rows of it were refused for that yet.
-    var hasLostThread = false
+    /// With `--thread`: its client's thread, if the binlog has that.
+    var thread: UInt64?
+    /// Whether ``Planner/checkThread(of:at:_:)`` has judged it.
+    var isThreadChecked = false
     /// The XID of an XA transaction that is not judged yet, and how it ends as far as it was read; nil for others.
     var xa: (xid: [UInt8], end: XATransaction.End)?
     /// Whether it is an XA transaction that is judged because its end is known.

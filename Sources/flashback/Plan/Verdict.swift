@@ -14,6 +14,8 @@ struct Verdict: Sendable {
         var isOfRows = false
         /// Whether it is a CREATE that replaces nothing. It has destroyed no data, so a backup does not help.
         var onlyCreates = false
+        /// Whether only `--thread` is in doubt, so that another selection can undo the rows.
+        var isOfThread = false
     }
 
     /// How many blockers there are.

@@ -40,4 +40,23 @@ extension IntegrationTests.FlashbackAfterWrites {
         #expect(repaired.status == .code(0), "\(repaired.errors)")
         try await promoted.expect("SELECT * FROM t", ["1 10 4", "2 20 3"])
     }
+
+    @Test("connections to two primaries are not one because they have one number")
+    func threadsOfTwoServers() async throws {
+        let server = RepairedServer(try await MySQLServer.start("primaries"))
+        try await server.begin(with: RepairedServer.items(1))
+        for (id, change) in [(71, "price=0"), (72, "stock=4")] {
+            try await server.run("SET GLOBAL server_id=\(id)")
+            try await server.run("SET pseudo_thread_id=4000; UPDATE t SET \(change)")
+        }
+        let repair = ["--repair", server.url, "--table", "fb.t", "--type", "update", "--since", "-1h", "--yes"]
+        let unnamed = try await Command.flashback(repair)
+        #expect(unnamed.status == .code(64) && unnamed.errors.contains("right writes"), "\(unnamed.errors)")
+        let refused = try await Command.flashback(repair + ["--thread", "4000"])
+        #expect(refused.status == .code(3) && refused.errors.contains("71 and 72; add --server-id"), "\(refused.errors)")
+        #expect(!refused.errors.contains("from a backup"))
+        let repaired = try await Command.flashback(repair + ["--thread", "4000", "--server-id", "71"])
+        #expect(repaired.status == .code(0), "\(repaired.errors)")
+        try await server.expect("SELECT * FROM t", ["1 10 4"])
+    }
 }
