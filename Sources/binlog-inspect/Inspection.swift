@@ -253,20 +253,19 @@ struct Inspection: ~Copyable {
                 return false
             }
             guard try take(header, &walk) else { return false }
-            if header.type == .formatDescription || header.type == .startV3 { enterFormat(walk) }
+            if header.type == .formatDescription || header.type == .startV3 { enterFormat(header, walk) }
             try finish(header, &walk, part, isInside: isInside)
             writer.isOpen = walk.isInTransaction && walk.isWanted
             if writer.isDone { return false }
         }
     }
 
-    private mutating func enterFormat(_ walk: borrowing FileWalk) {
+    private mutating func enterFormat(_ header: EventHeader, _ walk: borrowing FileWalk) {
         let file = writer.file
         writer.enter(
             InspectedFile(
                 path: file.path, name: file.name, input: file.input, place: file.place, created: file.created,
-                description: walk.description,
-                checksum: walk.reader.checksum),
+                description: walk.description, serverID: header.serverID, checksum: walk.reader.checksum),
             isInside: walk.isInTransaction && walk.isWanted)
         // GTIDs of the other kind of server match nothing. That is reported once.
         let version = ServerVersion(parsing: walk.description?.serverVersion ?? "")

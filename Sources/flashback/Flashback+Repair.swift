@@ -14,6 +14,7 @@ extension Flashback {
         var undo = try prepared(base, for: server)
         var (plan, verdict) = try undo.examine(inputs.isEmpty ? [server.name] : inputs)
         try undo.checkSelection()
+        guard verdict.threadDoubt == nil else { return refuse(verdict) }
         let walk: Candidates.Walk = { [undo, plan] (take) throws(ToolError) in try undo.walk(plan, SummaryOutput(take: take)) }
         let candidates: Candidates
         do throws(ToolError) { candidates = try Candidates(blocked: Set(verdict.blockers.compactMap(\.gtid)), walk) } catch {

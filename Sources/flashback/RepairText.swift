@@ -40,7 +40,7 @@ enum RepairText {
 
     /// The selected statements that may be the accident and that no repair can undo, and the way on; empty if there are none.
     static func statements(_ verdict: Verdict) -> [String] {
-        let statements = verdict.blockers.filter { !$0.isOfRows && !$0.onlyCreates && !$0.isOfThread }
+        let statements = verdict.blockers.filter { !$0.isOfRows && !$0.onlyCreates }
         guard !statements.isEmpty else { return [] }
         let shown = statements.suffix(maxStatements).map { "    \($0.gtid ?? "\($0.file) at byte \($0.position)"): \($0.reason)".onOneLine }
         let more = statements.count > shown.count ? ["    and \(statements.count - shown.count) earlier ones"] : []
@@ -49,7 +49,7 @@ enum RepairText {
 
     /// The last line if a selected transaction cannot be undone.
     static func refusal(_ verdict: Verdict) -> String {
-        if let doubt = verdict.blockers.first(where: \.isOfThread) { return "nothing was changed: \(doubt.reason)" }
+        if let doubt = verdict.threadDoubt { return "nothing was changed: \(doubt). Without --thread, you can choose from a list." }
         let onlyCreates = verdict.blockers.count(where: \.onlyCreates) == verdict.blockerCount
         return "nothing was changed. " + (onlyCreates ? "To leave out CREATE statements, add --type insert,update,delete." : backupAdvice)
     }

@@ -55,7 +55,7 @@ import ToolArguments
         var log = Log()
         for _ in 0..<20 { log.update("price", thread: 88) }
         #expect(try CandidateText.doubts(Candidates(blocked: [], log.walk)).isEmpty)
-        log.transactions[19].serverID = 2
+        log.transactions[19].threadScope.serverID = 2
         #expect(try log.list() == ["1 00:00:00 several 20 UPDATE shop.items: price (20 transactions of 1 row)"])
         #expect(try Candidates(blocked: [], log.walk).total.mayHaveSeveralThreads)
         for _ in 0..<20 { log.update("stock", thread: nil) }

@@ -48,8 +48,8 @@ package struct RowFilter: Sendable {
 
     /// Why `--thread` cannot be decided for rows that a replica has logged.
     package static let replicatedThread: String =
-        "this server got these rows as a replica, and has not logged their thread, which --thread needs; read the log of a node or of "
-        + "the server that wrote them, leave them out with --since, or select with --gtid instead"
+        "this server got these rows as a replica, and has not logged their thread, which --thread needs; read the log of the server "
+        + "that wrote them or of a node that followed it, leave them out with --since or --server-id, or select with --gtid instead"
 
     /// Whether the changes of a connection are selected.
     package func wants(thread: UInt64) -> Bool {

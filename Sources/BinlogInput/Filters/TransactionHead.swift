@@ -9,8 +9,11 @@ package struct TransactionHead {
     package let commitTime: UInt64
     /// The header of the event.
     package let header: EventHeader
-    /// See `GTIDEvent.isReplicated`.
-    package private(set) var isReplicated: Bool = false
+    /// The microseconds between its original commit and that at the server of this binlog; 0 before MySQL 8.0.
+    private var commitDelay: UInt64 = 0
+
+    /// In microseconds: more than a group needs to certify a transaction, and less than a crashed server needs to get its own ones back.
+    private static let maxOwnDelay: UInt64 = 2_000_000
 
     /// - Parameter commitTime: nil if only the seconds in the header are known.
     package init(_ header: EventHeader, gtid: GTID? = nil, mariaDBGTID: MariaDBGTID? = nil, commitTime: UInt64? = nil) {
@@ -23,19 +26,21 @@ package struct TransactionHead {
     /// The head of a transaction that begins with a GTID event of MySQL.
     package init(_ header: EventHeader, _ event: GTIDEvent) {
         self.init(header, gtid: event.gtid, commitTime: event.commitTime)
-        isReplicated = event.isReplicated
+        commitDelay = (event.immediateCommitTimestamp ?? 0) &- (event.originalCommitTimestamp ?? 0)
     }
 
     /// The GTID as text; nil for a transaction without one.
     package var name: String? { gtid?.description ?? mariaDBGTID?.description }
-}
 
-extension GTIDEvent {
-    /// Whether another server committed the transaction first; always false before MySQL 8.0.
+    /// Whether the server that has logged the transaction got it as a replica; always false before MySQL 8.0.
     ///
     /// Its BEGIN then does not name the client's thread. Replicas of 8.0.33, 8.4 and 9.7 log that of their applier there, or that of an earlier
     /// statement. XA START and other statements keep their thread, and so does BEGIN in 5.7.
-    package var isReplicated: Bool { originalCommitTimestamp != immediateCommitTimestamp }
+    ///
+    /// - Parameter serverID: That of the FORMAT_DESCRIPTION. With Group Replication, a server's own transactions have two commit times, too.
+    package func isReplicated(loggedBy serverID: UInt32) -> Bool {
+        commitDelay > (header.serverID == serverID ? Self.maxOwnDelay : 0)
+    }
 }
 
 extension TransactionFilter {

@@ -226,7 +226,7 @@ struct Printer: ~Copyable {
         _ header: EventHeader, _ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm
     ) throws(CodecError) {
         switch header.type {
-        case .gtid, .anonymousGTID, .gtidTagged: try takeGTID(event, place, checksum)
+        case .gtid, .anonymousGTID, .gtidTagged: try takeGTID(header, event, place, checksum)
         case .mariaDBGTID: try takeMariaDBGTID(event, place, checksum)
         case .query: try takeQuery(event, header, place, checksum, hasLine: place != nil)
         case .rowsQuery, .annotateRows: try takeRowsQuery(header, event, checksum)
@@ -254,13 +254,15 @@ struct Printer: ~Copyable {
         }
     }
 
-    private mutating func takeGTID(_ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm) throws(CodecError) {
+    private mutating func takeGTID(
+        _ header: EventHeader, _ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm
+    ) throws(CodecError) {
         let group = try GTIDEvent(decoding: event, checksum: checksum)
         transaction.begin()
         transaction.isAnnounced = true
         if namesTransactions { group.gtid?.appendText(to: &transaction.gtid) }
         transaction.commitTime = group.commitTime
-        transaction.hasLostThread = group.isReplicated
+        transaction.hasLostThread = TransactionHead(header, group).isReplicated(loggedBy: file.serverID)
         if options.format == .text || options.format == .sql { EventText.appendTransaction(group, with: &times, to: &transaction.heading) }
         if showsEveryEvent, place != nil { EventText.appendDetails(group, to: &details) }
     }

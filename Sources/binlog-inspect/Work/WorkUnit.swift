@@ -129,12 +129,13 @@ final class InspectedFile: Sendable {
     let created: CreatedTables?
     /// The content of the last FORMAT_DESCRIPTION; nil before the first.
     let description: FormatDescriptionEvent?
+    /// The server that wrote that FORMAT_DESCRIPTION.
+    let serverID: UInt32
     let checksum: ChecksumAlgorithm
 
     init(
         path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, created: CreatedTables? = nil,
-        description: FormatDescriptionEvent? = nil,
-        checksum: ChecksumAlgorithm = .none
+        description: FormatDescriptionEvent? = nil, serverID: UInt32 = 0, checksum: ChecksumAlgorithm = .none
     ) {
         self.path = path
         self.name = name ?? String(path.split(separator: "/").last ?? "-")
@@ -142,6 +143,7 @@ final class InspectedFile: Sendable {
         self.place = place
         self.created = created
         self.description = description
+        self.serverID = serverID
         self.checksum = checksum
     }
 }

@@ -26,7 +26,7 @@ enum CandidateText {
         guard candidates.lines.contains(where: { $0.tally.hasUnknownThread && $0.tally.transactionCount > 1 }) else { return [] }
         return [
             "This binlog lacks the threads of some transactions, so a line may mix the accident with right writes.",
-            "If the primary has changed since, add a node's data directory or the archive as the input: they have the threads.",
+            "If a former MySQL primary wrote them, add its binlog as the input, or the log or archive of nodes that followed it.",
         ]
     }
 

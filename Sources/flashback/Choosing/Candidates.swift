@@ -42,18 +42,18 @@ struct Candidates {
         private(set) var mostRows: UInt64 = 0
         private(set) var threads: Set<UInt64> = []
         private(set) var hasUnknownThread = false
-        /// Up to two of the servers that wrote them. Each server numbers its own threads.
-        private var servers: Set<UInt32> = []
+        /// Up to two of the scopes of their threads.
+        private var scopes: Set<ThreadScope> = []
 
         /// Whether more than one connection may have made them.
-        var mayHaveSeveralThreads: Bool { threads.count > 1 || servers.count > 1 || hasUnknownThread && transactionCount > 1 }
+        var mayHaveSeveralThreads: Bool { threads.count > 1 || scopes.count > 1 || hasUnknownThread && transactionCount > 1 }
 
         mutating func add(_ transaction: TransactionSummary) {
             let rows = transaction.rowCount
             transactionCount += 1
             rowCount += rows
             (fewestRows, mostRows) = (min(fewestRows, rows), max(mostRows, rows))
-            if servers.count < 2 { servers.insert(transaction.serverID) }
+            if scopes.count < 2 { scopes.insert(transaction.threadScope) }
             guard let thread = transaction.thread else { return hasUnknownThread = true }
             if threads.count < Self.maxThreads { threads.insert(thread) }
         }
@@ -63,7 +63,7 @@ struct Candidates {
             rowCount += other.rowCount
             (fewestRows, mostRows) = (min(fewestRows, other.fewestRows), max(mostRows, other.mostRows))
             threads.formUnion(other.threads.prefix(Self.maxThreads - threads.count))
-            for server in other.servers where servers.count < 2 { servers.insert(server) }
+            for scope in other.scopes where scopes.count < 2 { scopes.insert(scope) }
             hasUnknownThread = hasUnknownThread || other.hasUnknownThread
         }
     }

@@ -25,8 +25,7 @@ struct TransactionSummary {
     var mariaDBGTID: MariaDBGTID?
     /// Nil if the binlog does not name it.
     var thread: UInt64?
-    /// The server that wrote it first.
-    var serverID: UInt32 = 0
+    var threadScope = ThreadScope()
     /// Seconds since 1970.
     var time: UInt64 = 0
     /// The input and the byte at which it begins.
@@ -76,6 +75,10 @@ struct SummaryOutput: ReversedOutput, ~Copyable {
 
     private let take: (TransactionSummary) -> Void
     private var open = TransactionSummary()
+    /// Whether the thread of ``open`` is that of a BEGIN.
+    private var hasBegin = false
+    private var loggingServerID: UInt32 = 0
+    private var starts = ServerStarts()
     private var rows: [Rows] = []
     private var writer = ValueWriter()
     private var text = ByteSink(capacity: 1 << 8)
@@ -88,7 +91,7 @@ struct SummaryOutput: ReversedOutput, ~Copyable {
     static var takesMigratedRows: Bool { false }
     static var takesOrigins: Bool { true }
 
-    func enter(_ format: FileFormat) {}
+    mutating func enter(_ format: FileFormat) { (loggingServerID, starts) = (format.serverID, format.starts) }
     func beginStatement() {}
     func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     func makeRoom() {}
@@ -96,13 +99,13 @@ struct SummaryOutput: ReversedOutput, ~Copyable {
     mutating func finish() { endTransaction() }
 
     mutating func move(to place: EventPlace) { (open.path, open.position) = (place.path, place.offset) }
-    mutating func note(thread: UInt64) { if !rows.isEmpty { open.thread = thread } }
+    mutating func note(thread: UInt64, isOfBegin: Bool) { if !rows.isEmpty { (open.thread, hasBegin) = (thread, isOfBegin) } }
 
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
         let map = plan.plan.table
         let statement = plan.event.hasBefore ? (plan.event.hasAfter ? "UPDATE" : "DELETE") : "INSERT"
         let kind = TransactionSummary.Kind(table: TableName(database: map.database, table: map.table), statement: statement)
-        if rows.isEmpty { (open.time, open.serverID) = (UInt64(header.timestamp), header.serverID) }
+        if rows.isEmpty { (open.time, open.threadScope) = (UInt64(header.timestamp), starts.scope(of: header)) }
         let known = rows.last { $0.kind == kind && $0.names.count == map.columns.count }
         let table = known ?? Rows(kind, map)
         if known == nil { rows.append(table) }
@@ -143,7 +146,7 @@ struct SummaryOutput: ReversedOutput, ~Copyable {
         } else {
             let event = try GTIDEvent(decoding: event, checksum: checksum)
             open.gtid = event.gtid
-            if event.isReplicated { open.thread = nil }
+            if hasBegin, TransactionHead(header, event).isReplicated(loggedBy: loggingServerID) { open.thread = nil }
             open.time = header.commitTime(recorded: event.commitTime) / 1_000_000
         }
         endTransaction()

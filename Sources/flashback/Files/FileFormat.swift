@@ -7,10 +7,13 @@ final class FileFormat: Sendable {
     let serverID: UInt32
     let layout: EventLayout
     let isMariaDB: Bool
+    /// The starts up to this FORMAT_DESCRIPTION.
+    let starts: ServerStarts
 
-    init(_ description: FormatDescriptionEvent, serverID: UInt32) {
+    init(_ description: FormatDescriptionEvent, serverID: UInt32, starts: ServerStarts = ServerStarts()) {
         self.description = description
         self.serverID = serverID
+        self.starts = starts
         layout = EventLayout(description)
         isMariaDB = ServerVersion(parsing: description.serverVersion).isMariaDB
     }

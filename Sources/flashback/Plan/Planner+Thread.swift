@@ -27,7 +27,7 @@ extension Planner {
         }
     }
 
-    /// Refuses the first selected rows of a transaction if their thread is not known, or if its number stands for connections to two servers.
+    /// Refuses the first selected rows of a transaction if their thread is not known, or if its number stands for two connections.
     mutating func checkThread(of header: EventHeader, at offset: UInt64, _ input: PlannedInput) {
         guard !exchange(&transaction.isThreadChecked, with: true) else { return }
         transaction.hasThread = true
@@ -35,9 +35,13 @@ extension Planner {
             return block(
                 at: offset, input, transaction.isReplicated ? RowFilter.replicatedThread : RowFilter.unknownThread, isOfThread: true)
         }
-        guard let server = serverOfThread[thread] else { return serverOfThread[thread] = header.serverID }
-        guard server != header.serverID else { return }
-        let reason = "--thread \(thread) selects two connections, to the servers \(server) and \(header.serverID); add --server-id"
-        block(at: offset, input, reason, isOfThread: true)
+        let scope = format.starts.scope(of: header)
+        guard let first = threadScopes[thread] else { return threadScopes[thread] = scope }
+        guard first != scope else { return }
+        let which =
+            first.serverID == scope.serverID
+            ? "before and after a restart or a change of the primary; add --since or --until"
+            : "to the servers \(first.serverID) and \(scope.serverID); add --server-id"
+        block(at: offset, input, "--thread \(thread) selects two connections, \(which)", isOfThread: true)
     }
 }

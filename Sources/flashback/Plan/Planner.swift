@@ -36,8 +36,8 @@ struct Planner: ~Copyable {
     var undoesOthers = false
     /// The first transaction with selected rows that ``Transaction/isMissed``.
     var firstMissed: String?
-    /// For each number of `--thread`: the server_id of its first selected rows.
-    var serverOfThread: [UInt64: UInt32] = [:]
+    /// For each number of `--thread`: the scope of its first selected rows.
+    var threadScopes: [UInt64: ThreadScope] = [:]
 
     var layout: EventLayout { format.layout }
     var isMariaDB: Bool { format.isMariaDB }

@@ -32,7 +32,7 @@ extension Preflight {
             let reason = "the filters also select changes that the server has made after the inputs (the first: \(missed))"
             // Without an end or a thread, the selection ends with the inputs.
             guard options.transactions.until == nil, !planner.selectsThreads else {
-                throw ToolError(.usage, file: "the inputs", reason, hint: inputs)
+                throw ToolError(.usage, file: "the inputs", reason, hint: "\(inputs). If they are not meant, set --until before them")
             }
             if options.transactions.since != nil { planner.verdict.warn("\(reason); they are not undone") }
         }

@@ -288,7 +288,9 @@ struct Preflight: ~Copyable {
     private mutating func enterFormat(_ header: EventHeader, _ walk: borrowing FileWalk, _ input: PlannedInput) {
         guard let description = walk.description else { return }
         if input.format == nil { order.note(time: header.timestamp) }
-        let format = FileFormat(description, serverID: header.serverID)
+        var starts = planner.format.starts
+        starts.take(description, of: header.serverID, isInSegment: walk.bounds != nil, isFirst: input.format == nil)
+        let format = FileFormat(description, serverID: header.serverID, starts: starts)
         planner.format = format
         input.format = format
         guard !options.mustBeTail, let misfit = options.transactions.misfit(isMariaDB: format.isMariaDB) else { return }
@@ -310,7 +312,7 @@ struct Preflight: ~Copyable {
             gtid: head.gtid, mariaDBGTID: head.mariaDBGTID, isInPart: isInPart, isKept: !isWanted || isLater, begin: offset)
         next.isLater = isWanted && isLater
         next.isOfOtherServer = later.serverID.map { $0 != head.header.serverID } ?? false
-        next.isReplicated = head.isReplicated
+        next.isReplicated = head.isReplicated(loggedBy: planner.format.serverID)
         next.isMissed = !isOfInputs && stop == nil && options.transactions.wants(head)
         walk.beginTransaction(head, isWanted: !next.isKept)
         planner.begin(consume next, of: input, planner.format)

@@ -18,6 +18,9 @@ struct Verdict: Sendable {
         var isOfThread = false
     }
 
+    /// Why `--thread` does not name one connection; nil if it does.
+    var threadDoubt: String? { blockers.first(where: \.isOfThread)?.reason }
+
     /// How many blockers there are.
     fileprivate struct Count {
         var all: UInt64 = 0

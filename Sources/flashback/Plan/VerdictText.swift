@@ -16,6 +16,7 @@ enum VerdictText {
 
     /// The last line of a refusal, which names the ways on; nil if all can be undone.
     static func advice(_ verdict: Verdict) -> String? {
+        if let doubt = verdict.threadDoubt { return "nothing is undone: \(doubt)" }
         let restore =
             "get the table as it was before the accident from a backup, with kingbus-ctl restore --before GTID (docs/recovery.md)"
         return switch verdict.outcome {

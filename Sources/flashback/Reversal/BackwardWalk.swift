@@ -209,7 +209,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
             }
             do throws(CodecError) {
                 switch event.kind {
-                case .query: output.note(thread: UInt64(try QueryEvent(decoding: span, checksum: checksum).threadID))
+                case .query:
+                    let query = try QueryEvent(decoding: span, checksum: checksum)
+                    output.note(thread: UInt64(query.threadID), isOfBegin: query.query.spells("BEGIN"))
                 case .table: break
                 case .end:
                     output.endTransaction()

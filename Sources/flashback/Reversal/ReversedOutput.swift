@@ -9,10 +9,10 @@ protocol ReversedOutput: ~Copyable {
     static var takesMigratedRows: Bool { get }
     /// Whether it also takes rows with values that cannot be migrated. These values are missing.
     static var skipsRefusedValues: Bool { get }
-    /// Whether it uses ``note(thread:)``, and takes the places of the events that begin a transaction.
+    /// Whether it uses ``note(thread:isOfBegin:)``, and takes the places of the events that begin a transaction.
     static var takesOrigins: Bool { get }
     /// Takes the thread of the transaction, after its rows.
-    mutating func note(thread: UInt64)
+    mutating func note(thread: UInt64, isOfBegin: Bool)
     /// Begins events of a format.
     mutating func enter(_ format: FileFormat) throws(ToolError)
     /// Begins a statement. The row events that follow belong to it.
@@ -42,7 +42,7 @@ extension ReversedOutput where Self: ~Copyable {
     static var takesMigratedRows: Bool { true }
     static var skipsRefusedValues: Bool { false }
     static var takesOrigins: Bool { false }
-    func note(thread: UInt64) {}
+    func note(thread: UInt64, isOfBegin: Bool) {}
     func move(to place: EventPlace) {}
     func keepRows(of table: TableMapEvent) {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}
