@@ -13,8 +13,10 @@ final class LaterChanges {
     private static let anyColumn: UInt64 = 1
     private static let keyColumn: UInt64 = 2
     private static let deletion: UInt64 = 3
+    /// The pseudo-column for a selected change that has made a key free. A later DELETE of that key is that of another row.
+    private static let release: UInt64 = 4
     /// The pseudo-column from which the places of selected changes count.
-    private static let selection: UInt64 = 4
+    private static let selection: UInt64 = 5
 
     private static func key(_ row: Chain, _ column: UInt64) -> Chain {
         Chain(low: row.low ^ (column &* 0x9E37_79B9_7F4A_7C15), high: row.high)
@@ -63,11 +65,18 @@ final class LaterChanges {
         return found
     }
 
+    /// Whether a kept change has deleted the row of a change. ``follow(_:)`` must have got the selected changes after it.
+    func hasDeleted(rowOf change: RowChanges.Change) throws(ToolError) -> Bool {
+        guard let place = change.source.place?.order, try order(change.key, Self.deletion, after: place) != nil else { return false }
+        return try order(change.key, Self.release, after: place) == nil
+    }
+
     /// Takes a selected change. If it has changed a key, the later changes of its row also count under the old key, for earlier ones.
     func follow(_ change: RowChanges.Change) throws(ToolError) {
-        guard change.table.layout.hasKey, change.key != change.oldKey, let place = change.source.place?.order,
-            try order(change.key, Self.anyColumn, after: place) != nil
+        guard change.table.layout.hasKey, change.after == nil || change.key != change.oldKey, let place = change.source.place?.order
         else { return }
+        if try order(change.oldKey, Self.deletion, after: place) != nil { try record(change.oldKey, Self.release, at: place) }
+        guard change.key != change.oldKey, try order(change.key, Self.anyColumn, after: place) != nil else { return }
         for column in [Self.anyColumn, Self.keyColumn] + change.table.names.map(TransactionNames.digest) {
             if let last = try order(change.key, column, after: place) { try record(change.oldKey, column, at: last) }
         }

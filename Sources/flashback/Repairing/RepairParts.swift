@@ -79,6 +79,8 @@ final class RepairParts: UndoSchedule {
         }
         let order = try context.later.obstacle(to: changes[last])
         let wasOld = try memory.take(UndoMemory.ofOldRow(changes[last].digest), of: transaction.name)
+        let isDeleted = try context.later.hasDeleted(rowOf: changes[last])
+        changes[last].isDeleted = isDeleted
         changes[last].laterOrder = order
         changes[last].wasOld = wasOld
     }

@@ -48,7 +48,11 @@ final class RowChanges {
         var laterOrder: UInt64?
         /// Whether an earlier run has found the row with its old values.
         var wasOld = false
+        /// Whether the log shows that the row was deleted since. A row with its key is then another one, also if it has the same values.
+        var isDeleted = false
 
+        /// Whether the log has no later change that is in the way.
+        var isLastInLog: Bool { laterOrder == nil && !isDeleted }
         var table: ChangedTable { source.table }
     }
 

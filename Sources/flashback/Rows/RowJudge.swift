@@ -109,7 +109,7 @@ struct RowJudge {
 
     private mutating func decideInsertion(_ change: RowChanges.Change, _ after: RowImages.Image) -> Verdict {
         guard let present = rows[change.key] else { return rule != .wholeRows && change.laterOrder == nil ? .alreadyOld : .conflict(.gone) }
-        let isUnchanged = change.laterOrder == nil && isSame(present, after, change.table)
+        let isUnchanged = change.isLastInLog && isSame(present, after, change.table)
         guard isUnchanged || rule == .overwriting && !change.wasOld && hasLoggedReferences(change, present, after) else {
             return .conflict(.changed)
         }
@@ -138,7 +138,7 @@ struct RowJudge {
         }
         guard let present else { return decision.verdict = .conflict(.gone) }
         let isIntact =
-            change.laterOrder == nil && (isAsLeft || rule != .wholeRows && needed.allSatisfy { images.isSame($0, present, after) })
+            change.isLastInLog && (isAsLeft || rule != .wholeRows && needed.allSatisfy { images.isSame($0, present, after) })
         guard isIntact || rule == .overwriting && !change.wasOld, isAsLeft || hasLoggedReferences(change, present, after) else {
             return decision.verdict = .conflict(.changed)
         }
