@@ -69,7 +69,7 @@ extension ServerOverview {
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
         } else if !isPrimary(server), let alert = replication(server, facts) {
-            // The change waits for the chosen server to catch up. That its replication ends afterwards is no fault.
+            // The change waits for the chosen server to catch up. Kingbus then ends its replication, which needs no alert.
             if alert.code == AlertCode.serverBehind.rawValue || facts.channel?.applierError.isEmpty == false { alerts.append(alert) }
         }
         return alerts.compactMap(\.self)

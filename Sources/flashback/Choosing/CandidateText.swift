@@ -21,7 +21,7 @@ enum CandidateText {
         return lines
     }
 
-    /// A warning about lines with several transactions of unknown threads; empty if there is no such line.
+    /// Returns a warning if a line has several transactions and the thread of one is unknown. Otherwise it is empty.
     static func doubts(_ candidates: Candidates) -> [String] {
         guard candidates.lines.contains(where: { $0.tally.hasUnknownThread && $0.tally.transactionCount > 1 }) else { return [] }
         return [
