@@ -282,7 +282,10 @@ let package = Package(
         // The programs, with real MySQL and MariaDB servers.
         tests(
             "IntegrationTests",
-            ["Archive", "BinlogInput", "CZlib", "Common", "LogFormat", "LogStore", "MySQLWire", "ObjectStore", "TestSupport", yams],
+            [
+                "Archive", "BinlogInput", "CZlib", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeFailover",
+                "ObjectStore", "TestSupport", logging, yams,
+            ],
             exclude: ["Clients/Python", "Inspection/SQL"]),
     ],
     swiftLanguageModes: [.v6]

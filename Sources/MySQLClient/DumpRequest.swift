@@ -23,11 +23,12 @@ package struct DumpRequest: Hashable, Sendable {
     package var heartbeatMilliseconds: UInt64 = 10_000
 
     static let silentHeartbeats: UInt64 = 4
+    static var randomServerID: UInt32 { .random(in: 1 << 31...UInt32.max - 1) }
 
     package init(_ start: Start, follows: Bool, serverID: UInt32? = nil) {
         self.start = start
         self.follows = follows
-        self.serverID = serverID ?? (follows ? UInt32.random(in: 1 << 31...UInt32.max - 1) : 0)
+        self.serverID = serverID ?? (follows ? Self.randomServerID : 0)
     }
 
     /// The same bit asks MySQL for heartbeats with 64-bit positions, and MariaDB for ANNOTATE_ROWS events.

@@ -126,6 +126,25 @@ package final class MySQLConnection {
         return try answer()
     }
 
+    /// Sends a statement that returns no rows, and does not wait for it; see ``hasEnded(withinMilliseconds:)``.
+    package func begin(_ sql: String) { send(.query(Array(sql.utf8))) }
+
+    /// Waits for the statement of ``begin(_:)``.
+    ///
+    /// - Returns: false if it still runs. This can then be called again.
+    /// - Throws: ``ClientError``, with the code `server` if the server refuses the statement.
+    package func hasEnded(withinMilliseconds milliseconds: UInt64) throws(ClientError) -> Bool {
+        let usual = exchange(&answerTimeoutMilliseconds, with: milliseconds)
+        defer { answerTimeoutMilliseconds = usual }
+        do throws(ClientError) {
+            if case .refused(let packet) = try answer() { throw ClientError(packet, at: endpoint) }
+            return true
+        } catch {
+            guard error.code == .silent else { throw error }
+            return false
+        }
+    }
+
     /// The answer of a server to a statement.
     package enum Answer: Hashable, Sendable {
         case ok(OKPacket)
@@ -250,7 +269,7 @@ package final class MySQLConnection {
 
     // MARK: - Packets
 
-    private func nextPayload(until deadline: MonotonicTime) throws(ClientError) -> [UInt8] {
+    func nextPayload(until deadline: MonotonicTime) throws(ClientError) -> [UInt8] {
         while true {
             do throws(PacketError) {
                 if let payload = try parser.nextPayload() { return payload }

@@ -288,7 +288,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             // A late task must not set again what was taken back.
             let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
             target.isCurrent = { isCurrent() && (task == .endEarlierTask || !isLeaving()) }
-            target.login = nodeLogin()
+            (target.login, target.reserve) = (nodeLogin(), watch.reserve(at: name))
             begin(task, at: target, term: term)
             return true
         }

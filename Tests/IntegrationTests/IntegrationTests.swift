@@ -40,7 +40,8 @@ private actor Turns {
         IntegrationTests.LiveRepair.self, IntegrationTests.RandomSilence.self, IntegrationTests.AlteredFlashback.self,
     ]
     private static let longestOfNormalRun: [Any.Type] = [
-        IntegrationTests.Failover.self, IntegrationTests.OlderReleases.self, IntegrationTests.ThreeNodes.self,
+        IntegrationTests.Failover.self, IntegrationTests.Fencing.self, IntegrationTests.OlderReleases.self,
+        IntegrationTests.ThreeNodes.self,
         IntegrationTests.FlashbackApply.self, IntegrationTests.ClusterFaults.self,
         IntegrationTests.Clients.self, InspectSQLTests.self, InspectServerTests.self, IntegrationTests.Traffic.self,
         IntegrationTests.Retention.self, IntegrationTests.UpstreamCandidates.self, IntegrationTests.Flashback.self,

@@ -39,6 +39,7 @@ extension ObservedServer {
         if release >= ServerVersion(8, 0, 22) {
             let switchName = name(of: Requirement.semiSyncSwitch)
             hasReportedWithoutACK = try connection.permitted(Self.forcedShutdowns)?.text(row: 0, column: 0).map { $0 != "0" } ?? false
+            if grants != nil { lacksRole = try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0) == "NONE" }
             hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
         }
         try refresh(over: connection, waits: true)
@@ -73,7 +74,7 @@ extension ObservedServer {
 
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
-        (variables, grants) = (newer.variables, newer.grants)
+        (variables, grants, lacksRole) = (newer.variables, newer.grants, newer.lacksRole)
         events = newer.events ?? events
         if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
@@ -222,7 +223,7 @@ extension ResultSet {
     }
 
     /// ``ObservedServer/isAwaitingACK``, from the answer to SHOW PROCESSLIST.
-    fileprivate var isAwaitingACK: Bool {
+    package var isAwaitingACK: Bool {
         rows.indices.contains { text(row: $0, column: "State")?.hasPrefix("Waiting for semi-sync ACK") == true }
     }
 

@@ -61,6 +61,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var events: ServerEvents?
     /// Nil if it was not asked.
     package var grants: Grants?
+    /// Whether the user was seen to have no active role.
+    package var lacksRole: Bool = false
     /// What ``Requirement/all`` has found; see ``checkRequirements()``.
     package private(set) var findings: [Finding] = []
 

@@ -335,7 +335,7 @@ extension Requirement {
         },
         variable(
             "max_user_connections", "0, or at least 20", [.registered: .warning, .primary: .warning],
-            "Each node needs up to three connections, and the leader five more."
+            "Each node needs up to four connections, and the leader five more."
         ) { value, facts in (1..<20).contains(UInt64(value) ?? 0) ? facts.setting("max_user_connections", to: "0") : nil },
         variable(
             "default_password_lifetime", "0", [.upstream: .advice, .primary: .advice], "The password of Kingbus's user may expire."
@@ -345,6 +345,13 @@ extension Requirement {
     ]
 
     // MARK: - Kingbus's user
+
+    /// The statements that give an account an empty default role.
+    ///
+    /// - Parameter account: as in a GRANT statement.
+    package static func defaultRole(for account: String) -> [String] {
+        ["CREATE ROLE IF NOT EXISTS kingbus_role", "GRANT kingbus_role TO \(account)", "SET DEFAULT ROLE kingbus_role TO \(account)"]
+    }
 
     private static let user: [Requirement] = [
         privileges(
@@ -358,6 +365,16 @@ extension Requirement {
                 "SYSTEM_USER",
             ],
             obstacleForRegistered, "Kingbus cannot open and close the server."),
+        // MySQL keeps the privileges of a session with a role in that session. Without one, SET GLOBAL and KILL wait for the lock of the accounts.
+        Requirement(
+            name: "default role", wanted: "any, also an empty one", levels: [.primary: .advice],
+            meaning:
+                "While a CREATE USER or GRANT waits at a former primary, Kingbus cannot close that server, and nobody can log in there.",
+            reads: []
+        ) { facts in
+            guard facts.lacksRole, let account = facts.grants?.account else { return [] }
+            return [Finding("default role", "its user has no default role", Remedy(defaultRole(for: account), isForPrimary: true))]
+        },
         Requirement(
             name: "privileges to watch", wanted: "SELECT on performance_schema", levels: [.primary: .warning],
             meaning: shutdownLog, reads: []

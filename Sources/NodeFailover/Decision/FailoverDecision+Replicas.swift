@@ -103,6 +103,8 @@ extension FailoverDecision {
         }
         switch server.standing {
         case .member, .held: return nil
+        // A task has ended during its ``ExclusiveWrites``.
+        case .undoing where facts.waitsForACK, .undone where facts.waitsForACK: return .perform(.fence, on: server.name)
         case .left:
             // From here on, commits that wait at the server may reach its tables.
             if facts.isOpen { return next(.fenced) }

@@ -24,7 +24,7 @@ enum ServerTask: Hashable, Sendable {
     case receive(from: HostPort)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
     case endReplication
-    /// Disconnect all clients of a former primary and end their waiting commits without reporting success, then make it read-only.
+    /// Disconnect all clients of a former primary and end their waiting commits without reporting success, and make it read-only. See ``Fence``.
     case fence
     /// Find out from the binary log whether a client can miss these transactions. See ``SurplusExamination``.
     case examine(GTIDSet, unprovedReason: String?)
@@ -117,17 +117,19 @@ extension ServerTask {
             try SurplusExamination.run(surplus, unprovedReason: unprovedReason, at: target)
             expendable = surplus
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
+        case .fence: try Fence.run(at: target, unreported: &expendable)
         case .giveAway(let gtids, _):
             let session = try ServerSession(at: target)
             try target.confirm()
             try session.giveAway(gtids)
-        default: try ServerSession.change(target) { (session) throws(ServerTaskError) in try perform(in: session, target, &expendable) }
+        default: try ServerSession.change(target) { (session) throws(ServerTaskError) in try perform(in: session) }
         }
     }
 
-    private func perform(in session: ServerSession, _ target: ServerTarget, _ expendable: inout GTIDSet) throws(ServerTaskError) {
+    private func perform(in session: ServerSession) throws(ServerTaskError) {
+        let target = session.target
         switch self {
-        case .endEarlierTask, .examine, .undo, .giveAway: break
+        case .endEarlierTask, .examine, .undo, .fence, .giveAway: break
         case .open: try session.open()
         case .restoreWaiting: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()
@@ -142,7 +144,6 @@ extension ServerTask {
             try session.createChannel(target.login)
             try session.receive(from: address)
         case .endReplication: try session.endReplication()
-        case .fence: try session.fence(unreported: &expendable)
         case .replicate(let lost):
             try session.createChannel(target.login)
             try session.replicate(until: target.required, recovering: lost)

@@ -19,6 +19,8 @@ struct ServerTarget: Sendable {
     var isCurrent: @Sendable () -> Bool = { false }
     /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
     var login: NodeLogin?
+    /// For the ``Fence``.
+    var reserve: ReserveConnection?
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.
@@ -107,6 +109,9 @@ package final class ServerMonitor: Sendable {
         }
         for watcher in watchers { watcher.hurry(isHurried) }
     }
+
+    /// Nil if the server is not registered.
+    func reserve(at name: String) -> ReserveConnection? { watchers[name]?.reserve }
 
     /// Asks a server at once.
     func ask(_ name: String) { watchers[name]?.ask() }

@@ -56,6 +56,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// The pause between two new logins, and between the second and third attempt if they fail, in milliseconds.
     private static let loginIntervals: (usual: UInt64, retry: UInt64) = (5000, 1000)
 
+    let reserve = ReserveConnection()
     private let target: ServerTarget
     private let logger: Logger
     private let log: @Sendable () -> LogMoment
@@ -219,6 +220,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             session = (connection, facts)
             return (facts, hasTask)
         }
+        // Without an answer, a former primary that lets nobody in would never be fenced.
+        if monitor.locked({ shared.failure != nil && !shared.isPrimary }), let answer = reserve.ask() { return answer }
         let (connection, facts, hasTask) = try login.connect { [weak self] in
             guard let self else { return }
             monitor.locked {
@@ -258,9 +261,11 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let askedAt = NIODeadline.now()
             var answer: ServerMonitor.Answer?
             var failure: ClientError?
-            do throws(ClientError) { answer = ServerMonitor.Answer(facts: try login.connect {}.facts, askedAt: askedAt) } catch {
-                failure = error
-            }
+            do throws(ClientError) {
+                let (connection, facts, _) = try login.connect {}
+                answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
+                reserve.renew(with: (connection, facts))
+            } catch { failure = error }
             failures = failure == nil ? 0 : failures + 1
             monitor.locked {
                 guard shared.connectedAt == connectedAt else { return }

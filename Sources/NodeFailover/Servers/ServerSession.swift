@@ -8,20 +8,32 @@ struct ServerSession {
     /// How long one task commits empty transactions, or waits for a replica. The server's next task continues.
     private static let timeout = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
 
-    /// How long a task tries to get the spare connection of a full server, and how long the fence waits for sessions to end.
+    /// How long a task tries to get the spare connection of a full server, or the ``TaskLock``.
     private static let maxWait = Duration.seconds(3)
     private static let pollMilliseconds: UInt64 = 50
+    private static let answerMilliseconds: UInt64 = 10_000
 
     let connection: MySQLConnection
-    let stopper: Stopper
+    let target: ServerTarget
+
+    var stopper: Stopper { target.tools.stopper }
+
+    /// - Parameter connection: it has a standard session at the target.
+    init(_ connection: MySQLConnection, to target: ServerTarget) {
+        self.connection = connection
+        self.target = target
+        connection.answerTimeoutMilliseconds = Self.answerMilliseconds
+        stopper.watch(connection)
+    }
 
     init(at target: ServerTarget) throws(ServerTaskError) {
         var options = MySQLConnection.Options()
         options.connectTimeoutMilliseconds = 3000
-        options.answerTimeoutMilliseconds = 10_000
+        options.answerTimeoutMilliseconds = Self.answerMilliseconds
         options.programName = "kingbus-node"
-        options.stopper = target.tools.stopper
-        stopper = target.tools.stopper
+        let stopper = target.tools.stopper
+        options.stopper = stopper
+        self.target = target
         let end = ContinuousClock.now + Self.maxWait
         while true {
             do throws(ClientError) {
@@ -39,11 +51,16 @@ struct ServerSession {
         }
     }
 
-    /// Logs in, and takes the ``TaskLock``. A session that holds it is ended.
-    ///
-    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false.
+    /// Logs in, and calls ``takeLock()``.
     init(changing target: ServerTarget) throws(ServerTaskError) {
         try self.init(at: target)
+        try takeLock()
+    }
+
+    /// Takes the ``TaskLock``. A session that holds it is ended.
+    ///
+    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false.
+    func takeLock() throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
         while true {
@@ -63,10 +80,12 @@ struct ServerSession {
     {
         let session = try ServerSession(changing: target)
         let value = try body(session)
-        // The server notices a closed connection only later, and the next answer would still show a holder.
-        _ = try? session.connection.query(TaskLock.release)
+        session.releaseLock()
         return value
     }
+
+    /// The server notices a closed connection only later, and the next answer would still show a holder.
+    func releaseLock() { _ = try? connection.query(TaskLock.release) }
 
     /// The session's number at the server.
     var id: UInt32 { connection.connectionID }
@@ -92,12 +111,21 @@ struct ServerSession {
     /// A function that gives a variable of semi-synchronous replication the name that the server's plugin has for it.
     ///
     /// It looks up no privileges, because it is needed while a CREATE USER waits for its ACK.
-    private func semiSyncNames() throws(ServerTaskError) -> (String) -> String {
+    func semiSyncNames() throws(ServerTaskError) -> (String) -> String {
         do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(Requirement.semiSyncSwitch)") } catch {
             guard error.code == .server(.unknownSystemVariable) else { throw ServerTaskError(reason: error.reason) }
             return ReplicationWords.oldName
         }
         return { $0 }
+    }
+
+    /// Whether semi-synchronous replication is switched on; nil if the server has no plugin for it, which the priority 0 allows.
+    func waitsForACK() throws(ServerTaskError) -> Bool? {
+        let name = try semiSyncNames()(Requirement.semiSyncSwitch)
+        do throws(ClientError) { return try connection.query("SELECT @@GLOBAL.\(name)").text(row: 0, column: 0) == "1" } catch {
+            guard error.code == .server(.unknownSystemVariable) else { throw ServerTaskError(reason: error.reason) }
+            return nil
+        }
     }
 
     // MARK: - The primary
@@ -134,7 +162,7 @@ struct ServerSession {
     }
 
     /// The assignments with which a commit waits for the cluster however long that takes.
-    private static func waiting(_ name: (String) -> String) -> String {
+    static func waiting(_ name: (String) -> String) -> String {
         Requirement.semiSyncSettings.map { "GLOBAL \(name($0.name)) = \($0.value)" }.joined(separator: ", ")
     }
 
@@ -169,7 +197,7 @@ struct ServerSession {
     }
 
     /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former
-    /// primary replicates, ``fence(unreported:)`` ends all its sessions.
+    /// primary replicates, the ``Fence`` ends all its sessions.
     func giveAway(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
         let end = ContinuousClock.now + time
         let failure = "empty transactions cannot be committed"
@@ -190,11 +218,15 @@ struct ServerSession {
         try run(&batch, failure: failure)
     }
 
-    /// - Parameter failure: begins the reason of an error.
-    private func run(_ batch: inout StatementBatch, failure: String) throws(ServerTaskError) {
+    /// - Parameters:
+    ///   - failure: begins the reason of an error.
+    ///   - allowed: a refusal that is not an error.
+    private func run(_ batch: inout StatementBatch, failure: String, allowing allowed: ErrorCode? = nil) throws(ServerTaskError) {
         var refusal: ErrorPacket?
         do throws(ClientError) {
-            try connection.run(batch) { _, answer in if refusal == nil, case .refused(let packet) = answer { refusal = packet } }
+            try connection.run(batch) { _, answer in
+                if refusal == nil, case .refused(let packet) = answer, packet.code != allowed { refusal = packet }
+            }
         } catch { throw ServerTaskError(reason: "\(failure): \(error.reason)") }
         batch.removeAll(keeping: 0)
         if let refusal { throw ServerTaskError(reason: "\(failure): \(refusal.message)") }
@@ -202,50 +234,20 @@ struct ServerSession {
 
     // MARK: - A former primary
 
-    /// The order of the statements matters. If commits stopped waiting while clients are connected, MySQL would report success to each of them.
+    /// Ends all other connections, also those of administrators and replicas. Their clients get no further answer.
     ///
-    /// - Parameter unreported: gets the transactions that still waited after their clients were disconnected. No client was told about them, whatever
-    ///   the server's settings were.
-    func fence(unreported: inout GTIDSet) throws(ServerTaskError) {
-        let name = try semiSyncNames()
-        try run("SET SESSION lock_wait_timeout = 5")
-        try run("SET GLOBAL offline_mode = ON")
-        let end = ContinuousClock.now + Self.maxWait
-        try endOthers()
-        var isComplete = false
-        // Each turn is a proof of its own: MySQL aborts within a second if a session that waits for a full disk is ended.
-        repeat {
-            let waiting = try gtidSet("gtid_owned")
-            // Administrators can still connect, and own one of them. A session that was ended in its commit may not have its GTID yet.
-            isComplete = try endOthers() <= waiting.count
-            unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
-        } while !isComplete && .now < end && stopper.pause(milliseconds: Self.pollMilliseconds)
-        // Once the disk works, these commits get their GTIDs. They must then wait for an ACK, so that the next attempt has the proof for them.
-        if !isComplete, try !run("SHOW PROCESSLIST").slowCommits.isEmpty {
-            throw ServerTaskError(reason: "its clients are disconnected, and their commits wait for its disk")
-        }
-        // The waiting commits end when the last semi-synchronous replica is gone. `super_read_only` waits for them, and stops new ones at once.
-        let waitsAlone = name("rpl_semi_sync_source_wait_no_replica")
-        try run("SET GLOBAL \(waitsAlone) = OFF, GLOBAL super_read_only = ON")
-        try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = OFF, GLOBAL \(waitsAlone) = ON")
-    }
-
-    /// Ends all other connections, also those of administrators and replicas.
-    ///
-    /// - Returns: how many of them still ran a statement or a dump.
-    @discardableResult
-    func endOthers() throws(ServerTaskError) -> UInt64 {
+    /// - Parameter spared: the ids of sessions that stay.
+    func endOthers(besides spared: [UInt32] = []) throws(ServerTaskError) {
         let connections = try run("SHOW PROCESSLIST")
-        var busy: UInt64 = 0
+        var batch = StatementBatch()
         for row in connections.rows.indices {
-            guard let id = connections.text(row: row, column: "Id"), id != "\(connection.connectionID)",
-                let user = connections.text(row: row, column: "User"), !Self.systemUsers.contains(user)
+            guard let other = connections.text(row: row, column: "Id").flatMap({ UInt32($0) }), other != id, !spared.contains(other),
+                let user = connections.text(row: row, column: "User"), !Self.systemUsers.contains(user),
+                connections.text(row: row, column: "Command") != "Killed"
             else { continue }
-            let command = connections.text(row: row, column: "Command")
-            if command != "Sleep" { busy += 1 }
-            if command != "Killed" { kill(id) }
+            batch.append(Array("KILL \(other)".utf8).span.bytes)
         }
-        return busy
+        if !batch.isEmpty { try run(&batch, failure: "its clients cannot be disconnected", allowing: .noSuchThread) }
     }
 
     /// The names that MySQL shows for its own threads, and for clients that have not logged in yet.

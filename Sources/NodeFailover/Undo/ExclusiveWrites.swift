@@ -1,12 +1,14 @@
 import Common
+import MySQLClient
 import MySQLWire
 
 /// Lets Kingbus write to a former primary, and nobody else.
 ///
 /// The undoing needs `super_read_only = OFF`. MySQL then starts its event scheduler again, and `read_only` and `offline_mode` do not stop
-/// administrators. So the scheduler is switched off, all sessions are ended, and new sessions begin with `transaction_read_only`.
+/// administrators. So the scheduler is switched off, all sessions are ended, and new sessions begin with `transaction_read_only`. Some connection
+/// pools switch that off, so commits also wait for an ACK, and the ``Fence`` ends them. Those of the undoing are in no binlog, and do not wait.
 ///
-/// The former values of these two variables are noted in a comment at the beginning of `init_connect`. A table could not be written before
+/// The former values of the first two variables are noted in a comment at the beginning of `init_connect`. A table could not be written before
 /// `super_read_only` is off. The comment is set by the statement that changes the variables, and a restart of the server resets all three. So the
 /// next leader can always restore them. MySQL runs `init_connect` only for ordinary clients, which cannot connect meanwhile.
 package struct ExclusiveWrites {
@@ -35,7 +37,9 @@ package struct ExclusiveWrites {
     let session: ServerSession
 
     /// Makes the server writable for this session, without its binary log. Other sessions can write only if they ask for it explicitly.
-    func begin() throws(ServerTaskError) {
+    ///
+    /// - Parameter logsCommits: whether Kingbus itself has to write to the binary log, so that commits cannot wait.
+    func begin(logsCommits: Bool = false) throws(ServerTaskError) {
         try session.run("STOP REPLICA")
         let (noted, present) = try values()
         var settings = noted == nil ? ["init_connect = CONCAT('\(present.text)', @@GLOBAL.init_connect)"] : []
@@ -49,14 +53,24 @@ package struct ExclusiveWrites {
         try waitForSessions(where: "Command", is: "Killed")
         try session.run("SET SESSION sql_log_bin = OFF, transaction_read_only = OFF")
         try session.run("SET GLOBAL read_only = ON")
+        if !logsCommits, try session.waitsForACK() != nil {
+            let name = try session.semiSyncNames()
+            try session.run("SET \(ServerSession.waiting(name)), GLOBAL \(name(Requirement.semiSyncSwitch)) = ON")
+        }
         try session.run("SET GLOBAL super_read_only = OFF")
     }
 
-    /// Makes the server read-only, and restores what ``begin()`` has changed, also on another node.
+    /// Makes the server read-only, and restores what ``begin(logsCommits:)`` has changed, also on another node.
     ///
     /// - Parameter keepsEventsOff: whether the scheduler stays off until the next call, because a person must switch `super_read_only` off before.
     func end(keepsEventsOff: Bool = false) throws(ServerTaskError) {
-        try session.run("SET GLOBAL super_read_only = ON")
+        if try session.waitsForACK() == true {
+            // This proof is not used, so the server is held if a client has written. Otherwise each undoing could let it write again.
+            var (fence, unreported) = (try Fence(in: session), GTIDSet())
+            try fence.close(unreported: &unreported)
+        } else {
+            try session.run("SET GLOBAL super_read_only = ON")
+        }
         guard let noted = try values().noted else { return }
         var settings = ["transaction_read_only = \(noted.isTransactionReadOnly ? "ON" : "OFF")"]
         if !keepsEventsOff {

@@ -96,7 +96,7 @@ struct SurplusUndoing {
                     "it ends the XA transaction \(xid), and its binary log no longer has the XA PREPARE", savedAt: copy.place)
             }
         }
-        let refusal = try writingExclusively { [copy] session throws(ServerTaskError) in
+        let refusal = try writingExclusively(logsCommits: copy.outline.hasXA) { [copy] session throws(ServerTaskError) in
             let lines = try session.run("SHOW GRANTS")
             let grants = Grants(lines.rows.indices.compactMap { lines.text(row: $0, column: 0) })
             if let statement = grants.statement(for: UndoProgress.privileges, database: UndoProgress.database) {
@@ -117,12 +117,12 @@ struct SurplusUndoing {
 
     /// Runs `body` with ``ExclusiveWrites``, and makes the server read-only again, also after a failure.
     private func writingExclusively(
-        _ body: (ServerSession) throws(ServerTaskError) -> RewindRefusal?
+        logsCommits: Bool, _ body: (ServerSession) throws(ServerTaskError) -> RewindRefusal?
     ) throws(ServerTaskError) -> RewindRefusal? {
         let result: Result<RewindRefusal?, ServerTaskError>
         do throws(ServerTaskError) {
             let session = try connect()
-            try ExclusiveWrites(session: session).begin()
+            try ExclusiveWrites(session: session).begin(logsCommits: logsCommits)
             result = .success(try body(session))
         } catch { result = .failure(error) }
         try ExclusiveWrites(session: connect()).end(keepsEventsOff: (try? result.get())?.kind == .privilege)

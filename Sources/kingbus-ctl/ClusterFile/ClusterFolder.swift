@@ -137,6 +137,8 @@ struct ClusterFolder {
         GRANT REPLICATION_APPLIER /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO kingbus;
         -- For servers add --clone.
         GRANT BACKUP_ADMIN, CLONE_ADMIN ON *.* TO kingbus;
+        -- An empty role, to close a former primary while a CREATE USER or GRANT waits there.
+        \(Requirement.defaultRole(for: "kingbus").joined(separator: ";\n"));
 
         """
     }

@@ -118,9 +118,7 @@ extension IntegrationTests.LongFailover {
         let primary = servers["db1"]
         servers.link(to: "db1").cut()
         async let last = primary.query("INSERT INTO safe.t VALUES (-1, 0)", as: "app")
-        try await eventually("the commit to wait") {
-            try await primary.query("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'").first?.last == "1"
-        }
+        try await primary.waitForWaitingCommit()
         if isOffline { try await primary.execute("SET GLOBAL offline_mode = ON") }
         try await primary.stop()
         let answer = try? await last

@@ -10,7 +10,8 @@ extension Site {
         GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN,
         REPLICATION_SLAVE_ADMIN, SYSTEM_USER ON *.* TO kingbus;
         GRANT SELECT ON performance_schema.* TO kingbus;
-        GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus
+        GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus;
+        CREATE ROLE IF NOT EXISTS kingbus_role; GRANT kingbus_role TO kingbus; SET DEFAULT ROLE kingbus_role TO kingbus
         """
     static let failoverAccount = MySQLServer.Account(name: "kingbus")
 
@@ -125,6 +126,16 @@ extension Site {
 
     // MARK: - What must hold
 
+    /// Waits until the nodes have all their connections to the primary. Each has one that checks the server, one that is ready to read its binlog,
+    /// and one for the fence. The leader has one more, which reads the binlog.
+    func waitForConnections(to primary: String) async throws {
+        let connections = 3 * cluster.nodes.count + 1
+        try await eventually("\(connections) connections of the nodes") {
+            try await self[primary].value("SELECT COUNT(*) FROM information_schema.processlist WHERE user = '\(account.name)'")
+                == "\(connections)"
+        }
+    }
+
     /// Cuts some nodes off from the primary. Expects that it remains the primary, and that its clients can continue.
     ///
     /// - Returns: the time until a node that reaches the primary leads, and a client's next commit is reported.
@@ -132,13 +143,7 @@ extension Site {
         let primary = try await settleServers()
         let epoch = try await report().primary.epoch
         let others = Set(cluster.nodes.map(\.name)).subtracting(nodes.map(\.name))
-        // Each node has one connection that checks the server, and one that is ready to read its binlog. The leader has one more, which reads it.
-        let connections = 2 * cluster.nodes.count + 1
-        try await eventually("\(connections) connections of the nodes") {
-            let user = account.name
-            return try await self[primary].value("SELECT COUNT(*) FROM information_schema.processlist WHERE user = '\(user)'")
-                == "\(connections)"
-        }
+        try await waitForConnections(to: primary)
         let begin = ContinuousClock.now
         link(to: primary).cut(fault, from: nodes)
         do {

@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Lets an event write only after the fence. A commit that began during the fence would be held for a person.
-private let whileFenced = "FROM DUAL WHERE @@offline_mode AND NOT @@rpl_semi_sync_source_enabled"
+/// Lets an event write only from the fence on.
+private let whileFenced = "FROM DUAL WHERE @@offline_mode"
 
 extension IntegrationTests.Failover {
     @Test("a surplus with triggers and XA statements is undone, while an event is due")
@@ -68,7 +68,7 @@ extension IntegrationTests.LongFailover {
     }
 
     @Test(
-        "after the leader's death in the undoing, nobody can write by mistake, a deliberate write waits for a person, and all is restored")
+        "after the leader's death in the undoing, nobody can write by mistake, a deliberate write is not reported, and all is restored")
     func surplusGrows() async throws {
         let servers = try await Site.forFailover()
         let former = servers["db1"]
@@ -88,13 +88,13 @@ extension IntegrationTests.LongFailover {
         try await servers.cluster.killLeader()
         #expect(try await former.query(MySQLServer.guardedVariables).first?.prefix(2) == ["OFF", "1"])
         await #expect(throws: CommandFailed.self) { try await former.execute("INSERT INTO safe.equal VALUES (2)") }
-        try await former.execute("SET SESSION transaction_read_only = OFF; INSERT INTO safe.equal VALUES (2)")
+        async let deliberate = former.query("SET SESSION transaction_read_only = OFF; INSERT INTO safe.equal VALUES (2)")
+        try await former.waitForWaitingCommit()
         servers.link(to: "db1").setDelay(.zero)
         servers.link(to: "db1").repair()
         try await servers.restartNodes()
-        try await servers.waitToHold("db1", because: "may have been reported to clients")
-        #expect(try await former.query("SELECT n FROM safe.equal ORDER BY n") == [["1"], ["1"], ["1"], ["2"]])
-        try await servers.cluster.control("servers", "rejoin", "db1")
+        let answer = try? await deliberate
+        #expect(answer == nil)
         try await servers.expectEqualServers()
         #expect(try await former.query(MySQLServer.guardedVariables) == [["ON", "0", "", "1"]])
     }

@@ -14,6 +14,9 @@ struct DelayedConnection {
         ways = [Way(from: client, to: server), Way(from: server, to: client)]
     }
 
+    /// How often the client has sent commands of MySQL's protocol, if it uses no TLS.
+    var commands: Int { ways[0].firstPackets }
+
     /// Waits up to 50 ms until bytes arrive or can be sent, and reads those that have arrived.
     ///
     /// - Parameters:
@@ -61,6 +64,8 @@ struct DelayedConnection {
         private(set) var hasEnded = false
         /// The socket takes no more for now.
         private(set) var isFull = false
+        /// The chunks that began with the sequence number 0.
+        private(set) var firstPackets = 0
 
         init(from: Int32, to: Int32) {
             self.from = from
@@ -78,6 +83,7 @@ struct DelayedConnection {
             }
             if failure == EAGAIN || failure == EINTR { return }
             hasEnded = bytes.isEmpty
+            if bytes.count > 4, bytes[3] == 0 { firstPackets += 1 }
             let due = DelayedConnection.now + UInt64(delay() / .microseconds(1))
             // An empty chunk marks the end.
             chunks.append((max(due, chunks.last?.due ?? 0), bytes[...]))

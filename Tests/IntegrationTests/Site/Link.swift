@@ -22,6 +22,7 @@ final class Link: Sendable {
         /// The number of faults up to now.
         var count = 0
         var delay = Duration.zero
+        var commandsLeft = Int.max
         var isStopped = false
     }
 
@@ -78,6 +79,9 @@ final class Link: Sendable {
     /// Ends it and all its connections.
     func stop() { state.withLock { $0.isStopped = true } }
 
+    /// Ends it when clients without TLS send more than this many commands.
+    func stop(afterCommands count: Int) { state.withLock { $0.commandsLeft = count } }
+
     /// Interrupts the link until ``repair()``.
     ///
     /// - Parameter nodes: those that lose the server; nil for all. Only a link on 127.0.0.1 can tell nodes apart.
@@ -128,9 +132,13 @@ final class Link: Sendable {
         var bytes = DelayedConnection(client: node, server: server)
         // A fault that begins during the wait for bytes must also stop these bytes. So there is a check before each step.
         while waitToPass(&connection) {
-            guard bytes.receive(isDeaf: connection.isStruck, delay: { state.withLock { $0.delay } }), waitToPass(&connection),
-                bytes.deliver(isDeaf: connection.isStruck)
-            else { return }
+            let before = bytes.commands
+            guard bytes.receive(isDeaf: connection.isStruck, delay: { state.withLock { $0.delay } }) else { return }
+            state.withLock { [count = bytes.commands - before] state in
+                state.commandsLeft -= count
+                if state.commandsLeft < 0 { state.isStopped = true }
+            }
+            guard waitToPass(&connection), bytes.deliver(isDeaf: connection.isStruck) else { return }
         }
     }
 

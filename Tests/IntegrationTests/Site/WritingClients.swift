@@ -34,7 +34,6 @@ final class WritingClients: Sendable {
 
     /// The pause between two requests for the name of the primary. It adds to each measured time, but a shorter one needs more processor time.
     private static let primaryPause = Duration.milliseconds(isLongRun ? 50 : 200)
-    private static let retryPause = Duration.milliseconds(50)
 
     private let site: Site
     private let writers: [Writer]
@@ -91,13 +90,13 @@ final class WritingClients: Sendable {
                 }
             var pause = writer.pause
             if writer.target == .primary, server == nil {
-                pause = Self.retryPause
+                pause = Self.primaryPause / 4
             } else if let error = await commit(begin(at: server), at: server, as: writer) {
                 guard writer.expects(error) else {
                     Issue.record(error, "a client's transaction has failed")
                     return
                 }
-                pause = max(pause, Self.retryPause)
+                pause = max(pause, writer.retryPause)
             }
             if pause > .zero { try? await Task.sleep(for: pause) }
         }

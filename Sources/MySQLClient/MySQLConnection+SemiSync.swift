@@ -1,0 +1,33 @@
+import Common
+import MySQLWire
+
+/// Dumps that end the waiting commits of a semi-synchronous server. The connection cannot be used after one of them.
+extension MySQLConnection {
+    /// Lets the server report all commits up to a position. MySQL counts the start of a semi-synchronous dump that names a file as an ACK.
+    ///
+    /// - Throws: ``ClientError`` if the dump does not begin.
+    package func acknowledge(_ end: BinlogPosition) throws(ClientError) {
+        try query(
+            "SET @rpl_semi_sync_replica = 1, @rpl_semi_sync_slave = 1, @master_binlog_checksum = @@GLOBAL.binlog_checksum, "
+                + "@source_binlog_checksum = @@GLOBAL.binlog_checksum")
+        // Only this command has 64 bits for the position.
+        let command = BinlogDumpGTIDCommand(
+            flags: .throughGTID, serverID: DumpRequest.randomServerID, file: Array(end.file.utf8), position: end.offset,
+            encodedGTIDSet: GTIDSet().encoded())
+        send(.binlogDumpGTID(command))
+        let first = try nextPayload(until: .inMilliseconds(answerTimeoutMilliseconds))
+        if let refusal = try? ErrorPacket(decoding: first.span.bytes) { throw ClientError(refusal, at: endpoint) }
+    }
+
+    /// The position after the last transaction of the binlog that is not in a set.
+    ///
+    /// - Throws: ``ClientError`` if the server refuses or ends the dump.
+    package func endOfDump(lacking gtids: GTIDSet) throws(ClientError) -> BinlogPosition {
+        let stream = try DumpStream(DumpRequest(.gtids(lacking: gtids), follows: false), on: self)
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 16)
+        defer { buffer.deallocate() }
+        while try stream.nextFile() != nil { while try stream.read(into: buffer) > 0 {} }
+        guard let file = stream.progress.file else { throw ClientError(.malformed, at: endpoint, "the dump names no file") }
+        return BinlogPosition(file: file, offset: stream.progress.settled)
+    }
+}

@@ -1,0 +1,153 @@
+import Common
+import MySQLClient
+import MySQLWire
+
+/// Makes a former primary read-only, and ends its waiting commits without reporting them to their clients.
+///
+/// Offline mode does not keep out an account with ALL, SUPER or CONNECTION_ADMIN. Only the wait for an ACK stops its commits, so semi-synchronous
+/// replication is switched off last. Wherever the leader dies, commits still wait, or the server is read-only.
+///
+/// 1. `SET GLOBAL super_read_only = ON` is left waiting in a connection of its own. New statements that write wait behind it.
+/// 2. The end of the binlog is read, and then all clients are disconnected.
+/// 3. That position gets an ACK. The cluster does not have these commits, but no client is left to hear of them.
+/// 4. Steps 2 and 3 are repeated until the statement returns. The variable itself shows ON too early.
+/// 5. The clients are disconnected again, and semi-synchronous replication is switched off.
+struct Fence {
+    /// Usually three turns are enough. The server's next task continues.
+    private static let maxTurns = 40
+    /// How long a turn waits for the server to become read-only, in milliseconds.
+    private static let turnMilliseconds: UInt64 = 50
+    /// How long the question for the end of the binlog may take, in milliseconds.
+    private static let statusMilliseconds: UInt64 = 1500
+
+    /// Holds the ``TaskLock``.
+    private let session: ServerSession
+    /// Runs the statement of step 1.
+    private let closer: ServerSession
+    /// For the next ACK, which uses up a connection.
+    private var spare: ServerSession?
+
+    /// Opens the other connections. Nobody could log in later if a CREATE USER or GRANT began to wait.
+    ///
+    /// - Parameter session: holds the ``TaskLock``.
+    init(in session: ServerSession) throws(ServerTaskError) {
+        self.session = session
+        closer = try ServerSession(at: session.target)
+        spare = try ServerSession(at: session.target)
+        session.stopper.watch(session.connection)
+    }
+
+    /// Fences a server, also if its waiting commits have taken all connections or block all logins.
+    ///
+    /// - Parameter unreported: see ``close(unreported:)``.
+    static func run(at target: ServerTarget, unreported: inout GTIDSet) throws(ServerTaskError) {
+        var session: ServerSession
+        do throws(ServerTaskError) { session = try ServerSession(at: target) } catch {
+            guard let connection = target.reserve?.take() else { throw error }
+            session = ServerSession(connection, to: target)
+        }
+        try session.takeLock()
+        var fence: Fence
+        do throws(ServerTaskError) { fence = try Fence(in: session) } catch {
+            // Steps 2 and 3 need only one connection, and end the commits that keep out the others.
+            guard try session.keepOutClients(besides: [], unreported: &unreported) else { throw error }
+            let end = try session.binlogEnd()
+            try session.disconnectClients(besides: [], unreported: &unreported)
+            try session.acknowledge(end)
+            session = try ServerSession(changing: target)
+            fence = try Fence(in: session)
+        }
+        try fence.close(unreported: &unreported)
+        session.releaseLock()
+    }
+
+    /// - Parameter unreported: gets the transactions that still waited after their clients were disconnected, also if this fails. No client was told
+    ///   about them, whatever the server's settings were.
+    mutating func close(unreported: inout GTIDSet) throws(ServerTaskError) {
+        try closer.run("SET SESSION lock_wait_timeout = 10")
+        // These statements also show that the lock was held after the closer's login. So the fence of a later leader ends the closer, too.
+        try session.keepOutClients(besides: ownIDs, unreported: &unreported)
+        closer.connection.begin("SET GLOBAL super_read_only = ON")
+        for _ in 0..<Self.maxTurns {
+            if try isReadOnly() {
+                let name = try session.semiSyncNames()(Requirement.semiSyncSwitch)
+                try session.disconnectClients(besides: ownIDs, unreported: &unreported)
+                try session.run("SET GLOBAL \(name) = OFF")
+                return
+            }
+            // The question for the end of the binlog would hang with a full disk.
+            let end = try session.run("SHOW PROCESSLIST").isAwaitingACK ? binlogEnd() : nil
+            try session.disconnectClients(besides: ownIDs, unreported: &unreported)
+            if let end { try takeSpare().acknowledge(end) }
+        }
+        let waitsForDisk = try !session.run("SHOW PROCESSLIST").slowCommits.isEmpty
+        throw ServerTaskError(
+            reason: "its clients are disconnected, and their "
+                + (waitsForDisk ? "commits wait for its disk" : "statements have not ended yet"))
+    }
+
+    private var ownIDs: [UInt32] { [closer.id, spare?.id].compactMap(\.self) }
+
+    private func isReadOnly() throws(ServerTaskError) -> Bool {
+        do throws(ClientError) { return try closer.connection.hasEnded(withinMilliseconds: Self.turnMilliseconds) } catch {
+            throw ServerTaskError(reason: "it cannot be made read-only: \(error.reason)")
+        }
+    }
+
+    private mutating func takeSpare() throws(ServerTaskError) -> ServerSession {
+        if let spare = spare.take() { return spare }
+        defer { session.stopper.watch(session.connection) }
+        return try ServerSession(at: session.target)
+    }
+
+    private mutating func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
+        let asker = try takeSpare()
+        let usual = exchange(&asker.connection.answerTimeoutMilliseconds, with: Self.statusMilliseconds)
+        if let end = try? asker.binlogEnd() {
+            (asker.connection.answerTimeoutMilliseconds, spare) = (usual, asker)
+            return end
+        }
+        // A rotation of the binlog waits for the commits, and blocks that question. A dump still works, but makes MySQL read the whole file.
+        let (executed, reader) = (try session.gtidSet("gtid_executed"), try takeSpare())
+        do throws(ClientError) { return try reader.connection.endOfDump(lacking: executed) } catch {
+            throw ServerTaskError(reason: "the end of its binary log cannot be read: \(error.reason)")
+        }
+    }
+}
+
+extension ServerSession {
+    /// Disconnects all clients, keeps out the ordinary ones, and makes sure that no commit stops waiting by itself.
+    ///
+    /// - Returns: whether a commit waits for an ACK.
+    @discardableResult
+    fileprivate func keepOutClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) -> Bool {
+        // This fails without the privilege PROCESS. The list of sessions would silently leave out the clients then.
+        try run("SHOW ENGINE INNODB MUTEX")
+        try run("SET GLOBAL offline_mode = ON")
+        // MySQL aborts within a second if a session that waits for a full disk is ended, so the proof must come at once.
+        try disconnectClients(besides: own, unreported: &unreported)
+        try run("SET \(Self.waiting(try semiSyncNames()))")
+        return try run("SHOW PROCESSLIST").isAwaitingACK
+    }
+
+    fileprivate func disconnectClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
+        let waiting = try gtidSet("gtid_owned")
+        try endOthers(besides: own)
+        unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
+    }
+
+    fileprivate func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
+        let status = try run(ReplicationWords(of: ServerVersion(parsing: connection.serverVersion)).showBinlogStatus)
+        guard !status.rows.isEmpty, let file = status.text(row: 0, column: 0),
+            let offset = status.text(row: 0, column: 1).flatMap({ UInt64($0) })
+        else { throw ServerTaskError(reason: "it does not report the end of its binary log") }
+        return BinlogPosition(file: file, offset: offset)
+    }
+
+    /// The session cannot be used after this.
+    fileprivate func acknowledge(_ end: BinlogPosition) throws(ServerTaskError) {
+        do throws(ClientError) { try connection.acknowledge(end) } catch {
+            throw ServerTaskError(reason: "its waiting commits cannot be ended: \(error.reason)")
+        }
+    }
+}
