@@ -71,6 +71,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// The term to which ``memory`` belongs; nil if this node does not lead.
     private var memoryTerm: UInt64?
     private var wasPrimarySilent = false
+    private var wasDumpInDoubt = false
     private var thread: WorkerThread?
 
     /// - Parameter hook: the program that the leader runs around a change of the primary.
@@ -266,6 +267,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         watch.hurry(view.settings.primary?.step != .open || view.facts.isEmpty)
         wakeUpstream(view)
+        checkDump(view)
         let decision = FailoverDecision(view)
         let (action, lacksCandidate) = (decision.next, decision.lacksCandidate)
         monitor.locked { shared.lacksCandidate = lacksCandidate }
@@ -298,6 +300,14 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private func wakeUpstream(_ view: FailoverDecision.View) {
         let isSilent = silentPrimary != nil
         if exchange(&wasPrimarySilent, with: isSilent), !isSilent, !view.isPulling { upstream.tryAgain() }
+    }
+
+    /// Lets ``Upstream`` check the primary at once if its transactions do not arrive. The regular check may be a minute away.
+    private func checkDump(_ view: FailoverDecision.View) {
+        guard let name = view.settings.openPrimary?.name, let facts = view.facts[name], let progress = view.progress[name] else { return }
+        let isStalled = facts.isAwaitingACK && progress.commitSeconds >= ServerProgress.stuckSeconds
+        let isInDoubt = view.isPulling && (isStalled || facts.waitsForACK && !facts.executed.isSubset(of: view.log))
+        if !exchange(&wasDumpInDoubt, with: isInDoubt), isInDoubt { upstream.checkServerInUse() }
     }
 
     /// Changes the status of this node. If its report differs after that, the other members get it at once.

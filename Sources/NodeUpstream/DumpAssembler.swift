@@ -85,6 +85,8 @@ struct DumpAssembler {
     /// The newest transaction, and when it was committed.
     private(set) var lastTransaction: (gtid: GTID, times: CommitTimes)?
     private(set) var heartbeats: UInt64 = 0
+    /// The heartbeats that have moved the position, because the upstream had left out transactions.
+    private var gaps: UInt64 = 0
 
     /// The end of the last event for which the upstream has asked for an ACK.
     private(set) var awaitedEnd: UpstreamPosition?
@@ -124,6 +126,8 @@ struct DumpAssembler {
         var events: UInt64 = 0
         var bytes: UInt64 = 0
         var heartbeats: UInt64 = 0
+        /// See ``DumpAssembler/gaps``.
+        var gaps: UInt64 = 0
         var lastTimestamp: UInt32 = 0
         var neededBytes: UInt64 = 0
         /// See ``DumpAssembler/position``.
@@ -137,7 +141,7 @@ struct DumpAssembler {
     var progress: Progress {
         Progress(
             hasBegun: hasBegun, hasServed: hasServed, transactions: transactions, events: events, bytes: bytes, heartbeats: heartbeats,
-            lastTimestamp: lastTimestamp, neededBytes: neededBytes, position: position, awaitedEnd: awaitedEnd,
+            gaps: gaps, lastTimestamp: lastTimestamp, neededBytes: neededBytes, position: position, awaitedEnd: awaitedEnd,
             assembledBytes: builder.byteCount)
     }
 
@@ -304,6 +308,7 @@ struct DumpAssembler {
             heartbeats += 1
             if !boundary.isOpen, beat.fileName.isEqual(to: position.file.span.bytes), beat.position > position.offset {
                 position.offset = try Self.checked(beat.position)
+                gaps += 1
             }
             return true
         case .previousGTIDs, .stop:

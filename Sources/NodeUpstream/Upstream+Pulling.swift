@@ -131,8 +131,8 @@ struct Acknowledgement {
     private var committed: UpstreamPosition?
     /// The last position that was acknowledged.
     private var acknowledged: UpstreamPosition?
-    /// How many heartbeats had arrived at the last ACK that the source had not asked for; nil before the first.
-    private var heartbeats: UInt64?
+    /// How many gaps the dump had at the last ACK that the source had not asked for; nil before the first.
+    private var gaps: UInt64?
 
     /// Notes that a batch is proposed.
     mutating func propose(_ byteCount: Int) { proposedBytes += byteCount }
@@ -147,7 +147,9 @@ struct Acknowledgement {
     ///
     /// The source asks for an ACK when it sends a transaction. It does not send transactions that are committed here already, but a client may
     /// still wait for one of them: the last leader may have died before it sent the ACK. After it has left out transactions, the source sends a
-    /// heartbeat with the position at which it continues. So every heartbeat gets an ACK, and so does the beginning of a dump.
+    /// heartbeat with the position at which it continues. So that heartbeat gets an ACK, and so does the beginning of a dump.
+    ///
+    /// Other heartbeats get none. After RESET BINARY LOGS AND GTIDS they repeat the end of a deleted file, which would cover the commits in the new one.
     mutating func next(after dump: DumpAssembler.Progress) -> UpstreamPosition? {
         guard dump.hasBegun else { return nil }
         let hasAll = proposedBytes == 0 && dump.assembledBytes == 0
@@ -155,8 +157,8 @@ struct Acknowledgement {
         // later commits.
         if hasAll { committed = dump.position }
         guard let committed else { return nil }
-        if hasAll, heartbeats != dump.heartbeats {
-            heartbeats = dump.heartbeats
+        if hasAll, gaps != dump.gaps {
+            gaps = dump.gaps
         } else {
             guard let awaited = dump.awaitedEnd, committed != acknowledged, acknowledged?.isAtOrAfter(awaited) != true else { return nil }
         }
@@ -185,6 +187,8 @@ struct DumpConnection {
     /// Whether the server has asked for an ACK.
     var wasAwaited = false
     var acknowledgement = Acknowledgement()
+    /// What the last check of the server has found in its binlog, and not in the log.
+    var due: DueTransactions?
     /// The timer for checks of the candidates.
     var probe: RepeatedTask?
     /// The timer for a comparison of the history that was postponed.

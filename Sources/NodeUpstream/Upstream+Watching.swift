@@ -10,6 +10,13 @@ extension Upstream {
     /// Checks one candidate, if one is due. This is called at regular intervals during a dump.
     func probeNextCandidate() {
         guard let connection else { return }
+        if connection.acknowledgement.proposedBytes == 0,
+            connection.due?.areMissed(by: connection.handler.progress, log: committed.snapshot.state.executed) == true
+        {
+            // The standby's history was compared before the reset.
+            standby?.end()
+            return disconnect(because: .retry(.upstreamDumpEnded, "the upstream does not send its new transactions, as after a reset"))
+        }
         if connection.hasServed { choice.served(connection.candidate, at: .now()) }
         // The members may have been upgraded since the dump began.
         rememberFacts()
@@ -45,7 +52,7 @@ extension Upstream {
     /// The time after which a check that is wanted at once is tried again, while another one is under way.
     private static let checkDelay = TimeAmount.milliseconds(50)
 
-    /// Checks the server in use as soon as possible, because its settings have changed. Any thread may call this.
+    /// Checks the server in use as soon as possible, because it has changed. Any thread may call this.
     package func checkServerInUse() { loop.execute { [self] in if let connection { checkWhenIdle(connection) } } }
 
     private func checkWhenIdle(_ wanted: DumpConnection) {
@@ -80,6 +87,7 @@ extension Upstream {
                     publishStatus()
                 }
                 shared.withLock { $0.serverExecuted = executed }
+                self.connection?.due = DueTransactions(of: facts, dump: connection.handler.progress)
                 noteAlone(GTIDSet(), at: connection.candidate)
                 // If the server does not report its sources, do not end the dump: the replica with its server_uuid may be a copy of it.
                 if let failure, failure.endsDump, failure.alert != .upstreamFollows || facts.sources != nil {

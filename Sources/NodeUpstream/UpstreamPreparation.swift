@@ -67,6 +67,8 @@ package struct UpstreamPreparation {
         package var sources: [String: Bool]?
         /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/probe`` asks for it.
         var stuckCommits: UInt64 = 0
+        /// Whether any commit waits for an ACK. Only a ``Purpose/probe`` asks for it.
+        var hasWaitingCommits = false
         /// Whether the first contact has found other semi-synchronous replicas. ``semiSync`` is nil then, as for any cluster that only listens.
         var hasOtherReplicas = false
 
@@ -249,6 +251,7 @@ package struct UpstreamPreparation {
             let row = result.rows.indices.first { names.contains(result.text(row: $0, column: 0) ?? "") }
             return row.flatMap { result.text(row: $0, column: 1) }.flatMap { UInt64($0) } ?? 0
         }
+        facts.hasWaitingCommits = count("wait_sessions") > 0
         facts.stuckCommits = count("clients") < semiSync.awaitedReplicas ? count("wait_sessions") : 0
         if isDeciding, count("clients") > 0 { (facts.hasOtherReplicas, facts.semiSync) = (true, nil) }
     }

@@ -21,6 +21,8 @@ enum Sabotage: CaseIterable, Sendable {
     case acknowledgesTooMuch
     /// A leader that connects to the source does not acknowledge what is committed already.
     case acknowledgesOnlyWhenAsked
+    /// A leader acknowledges each heartbeat, also if the source has left out nothing.
+    case acknowledgesHeartbeats
     /// A leader forgets the number of the last file when an epoch begins.
     case reusesFileNumbers
     /// A reader gets entries that are not committed.

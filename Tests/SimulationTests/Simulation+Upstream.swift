@@ -19,6 +19,16 @@ extension Simulation {
         later(draw(0...2 * plan.transactionGap)) { $0.write() }
     }
 
+    /// Ends a run with RESET BINARY LOGS AND GTIDS at the idle source. The next commit reaches no log, so it must not be reported.
+    func resetSource(then end: @escaping (Simulation) -> Void) {
+        guard nodes.allSatisfy({ $0.life?.upstream.dump?.source.isIdle != false }) else {
+            return later(100_000) { $0.resetSource(then: end) }
+        }
+        trace.note(now, "--", "the source is reset")
+        source.reset()
+        later(500_000, end)
+    }
+
     /// Checks the transactions that the source has reported to its clients as committed.
     private func observeReports() {
         do { try oracle.report(through: source.clients.reported) } catch { fail(error) }
@@ -58,7 +68,8 @@ extension Simulation {
 
     private func beginDump(_ life: Life, _ connection: Int, _ state: LogState) {
         let upstream = life.upstream
-        guard upstream.connection == connection, upstream.isConnected else { return }
+        // A real node refuses a server that has lost transactions.
+        guard upstream.connection == connection, upstream.isConnected, !source.isReset else { return }
         // Nothing that the newest leader lacks can be committed any more. The source loses exactly that.
         if source.isDying, upstream.term == oracle.latestTerm { restartSource(without: source.firstMissing(in: state)) }
         let held = state.epoch == 0 ? source.purged : state.executed
@@ -171,8 +182,9 @@ extension Simulation {
         guard upstream.dump?.source.isOpen == true, var progress = upstream.dump?.assembler.progress else { return }
         if sabotage == .acknowledgesOnlyWhenAsked {
             guard progress.awaitedEnd != nil else { return }
-            progress.heartbeats = 0
+            progress.gaps = 0
         }
+        if sabotage == .acknowledgesHeartbeats { progress.gaps = progress.heartbeats }
         guard var end = upstream.dump?.acknowledgement.next(after: progress) else { return }
         if sabotage == .acknowledgesTooMuch, let awaited = progress.awaitedEnd, awaited.isAtOrAfter(end) { end = awaited }
         let (connection, starts) = (upstream.connection, source.starts)

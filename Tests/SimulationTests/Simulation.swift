@@ -177,10 +177,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
 
     /// Checks liveness: without faults, all nodes agree after a while, and no client waits forever.
     private func check(since start: UInt64) {
-        guard let missing = unfinished() else {
-            isOver = true
-            return
-        }
+        guard let missing = unfinished() else { return resetSource { $0.isOver = true } }
         guard now < start + Self.livenessTimeout else {
             return fail(Violation("liveness: \(missing), \(Self.livenessTimeout / 1_000_000) s after the end of all faults"))
         }

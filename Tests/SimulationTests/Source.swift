@@ -31,6 +31,7 @@ final class Source {
     var clients: WaitingClients
     /// The server dies when the next leader connects, and loses all transactions that are not committed in the log.
     var isDying = false
+    private(set) var isReset = false
     /// How often the server has started. Connections to an earlier process are closed.
     private(set) var starts = 1
     /// Where in ``bytes`` each file's first event begins, and where each transaction is.
@@ -106,6 +107,14 @@ final class Source {
         fileOffsets = fileOffsets.filter { $0.value < bytes.count }
         beginFile(fileOffsets.count + 1)
         addFormat()
+    }
+
+    /// Deletes all files, and lets a client commit in the new first one. Dumps stay at the end of the deleted file.
+    func reset() {
+        isReset = true
+        clients.disconnect()
+        let start = UpstreamPosition(file: Self.name(1), offset: UInt64(items[0].byteCount + BinlogMagic.byteCount))
+        clients.wait(for: [Item(content: .transaction(lastGTID + 1), start: start, events: [envelope.commit])])
     }
 
     private func beginFile(_ number: Int) {

@@ -19,6 +19,9 @@ struct SourceDump {
     /// Where the transactions end that were left out since the last event.
     private var gapEnd: UpstreamPosition?
     private var sequence: UInt8 = 1
+    /// The calls of ``packets(atMost:)`` since the last event.
+    private var idleTurns = 0
+    private static let turnsPerHeartbeat = 8
 
     init(_ source: Source, from file: [UInt8], without held: GTIDSet) {
         self.source = source
@@ -30,11 +33,18 @@ struct SourceDump {
     /// Whether the server still runs that sends the dump.
     var isOpen: Bool { starts == source.starts }
 
-    /// The next packets. Nothing if everything was sent.
+    /// Whether everything was sent a while ago.
+    var isIdle: Bool { idleTurns >= Self.turnsPerHeartbeat }
+
+    /// The next packets. If everything was sent, that is nothing or a heartbeat.
     mutating func packets(atMost limit: Int) -> [UInt8] {
         var bytes: [UInt8] = []
-        for _ in 0..<limit {
-            guard let (event, needsACK) = nextEvent() else { break }
+        idleTurns += 1
+        for turn in 0..<limit {
+            let stored = nextEvent()
+            if stored != nil { idleTurns = 0 }
+            let isDue = turn == 0 && idleTurns.isMultiple(of: Self.turnsPerHeartbeat)
+            guard let (event, needsACK) = stored ?? (isDue ? Self.heartbeat(at: source.items[next.item - 1].end) : nil) else { break }
             var payload: [UInt8] = [0]
             SemiSyncEventPrefix(needsACK: needsACK).encode(into: &payload)
             var writer = PacketWriter(sequence: sequence)
@@ -45,6 +55,12 @@ struct SourceDump {
         return bytes
     }
 
+    private static func heartbeat(at end: UpstreamPosition) -> (bytes: [UInt8], needsACK: Bool) {
+        var bytes: [UInt8] = []
+        HeartbeatEvent.encodeV2(fileName: end.file, position: end.offset, serverID: 1, checksum: .crc32, into: &bytes)
+        return (bytes, false)
+    }
+
     private mutating func nextEvent() -> (bytes: [UInt8], needsACK: Bool)? {
         while next.event == 0, next.item < source.items.count, case .transaction(let number) = source.items[next.item].content,
             number <= lastHeld
@@ -52,16 +68,12 @@ struct SourceDump {
             gapEnd = source.items[next.item].end
             next.item += 1
         }
-        var bytes: [UInt8] = []
-        if let end = gapEnd {
-            gapEnd = nil
-            HeartbeatEvent.encodeV2(fileName: end.file, position: end.offset, serverID: 1, checksum: .crc32, into: &bytes)
-            return (bytes, false)
-        }
+        if let end = gapEnd.take() { return Self.heartbeat(at: end) }
         guard next.item < source.items.count else { return nil }
         let item = source.items[next.item]
         guard item.start.file == file else {
             file = item.start.file
+            var bytes: [UInt8] = []
             RotateEvent.encode(
                 fileName: file, position: item.start.offset, in: .artificial(serverID: 1, checksum: .crc32), into: &bytes)
             return (bytes, false)

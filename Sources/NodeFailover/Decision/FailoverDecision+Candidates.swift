@@ -86,7 +86,9 @@ extension FailoverDecision {
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
         if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }
-        guard lostTransactions(of: server, facts).isEmpty else { return "it has lost transactions that it committed itself" }
+        guard lostTransactions(of: server, facts).isEmpty, view.forgotten(by: server.name).isEmpty else {
+            return "it has lost transactions that it committed itself"
+        }
         let surplus = facts.executed.subtracting(view.log)
         guard surplus.isEmpty || canReturn(server, facts) else {
             return "it has transactions that the cluster does not have: \(surplus.brief)"

@@ -101,6 +101,12 @@ extension FailoverDecision {
             // While there is no primary, undo nothing: this server may have to become the primary again.
             view.settings.openPrimary == nil ? nil : proof() ?? next(.undoing, reason: "\(surplus)")
         }
+        if [.left, .fenced].contains(server.standing), !facts.isOpen, case let forgotten = view.forgotten(by: server.name),
+            !forgotten.isEmpty
+        {
+            let copy = Remedy(needsCopy: true).hint(at: server.name)
+            return hold(server, facts, "its GTIDs were reset, so they no longer show which rows it has: \(forgotten.brief). \(copy)")
+        }
         switch server.standing {
         case .member, .held: return nil
         // A task has ended during its ``ExclusiveWrites``.

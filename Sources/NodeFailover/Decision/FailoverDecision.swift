@@ -220,6 +220,7 @@ package struct FailoverDecision {
         if isPrimaryStuck, let action = replace(because: .stuck) { return action }
         guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
         guard !view.backingOff.contains(name), view.running[name] == nil else { return nil }
+        if !view.forgotten(by: name).isEmpty { return replace(because: .loss) }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
         if isNew, !view.required.isSubset(of: facts.executed) {
@@ -400,6 +401,9 @@ package struct FailoverDecision {
 }
 
 extension FailoverDecision.View {
+    /// See ``ServerProgress/forgotten``.
+    package func forgotten(by name: String) -> GTIDSet { progress[name]?.forgotten ?? GTIDSet() }
+
     /// Whether the primary has been silent for as long as the settings demand. A silent one has been so for the shortest time that they allow.
     package var isPrimaryOverdue: Bool {
         let seconds = settings.policy.detectSeconds

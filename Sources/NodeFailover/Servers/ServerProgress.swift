@@ -19,6 +19,9 @@ package struct ServerProgress: Hashable, Sendable {
     package private(set) var stalledSeconds: UInt64 = 0
     /// Transactions that it has left out, although it has applied later ones. If it got them now, they would overwrite newer rows.
     private(set) var gap = GTIDSet()
+    /// Transactions of the log whose GTIDs it has lost while clients could write there, as by RESET BINARY LOGS AND GTIDS. It may still have their
+    /// rows, and use the GTIDs again. They are removed when a copy of the data or a person puts them into `gtid_purged`.
+    package private(set) var forgotten: GTIDSet = GTIDSet()
     /// For how long it has lacked transactions, and has had none to apply and received none from the same source, in seconds.
     private(set) var starvedSeconds: UInt64 = 0
     /// For how long a commit has been under way, while none has ended and neither the binary log nor the cluster's log has grown, in seconds.
@@ -55,6 +58,9 @@ package struct ServerProgress: Hashable, Sendable {
     private var slowSince = NIODeadline.uptimeNanoseconds(0)
     private var executed = GTIDSet()
     private var binlogBytes: UInt64 = 0
+    /// Its `server_uuid` and `gtid_executed` in the last answer.
+    private var lastUUID = ""
+    private var lastExecuted = GTIDSet()
 
     package init() {}
 
@@ -62,6 +68,15 @@ package struct ServerProgress: Hashable, Sendable {
     mutating func take(_ facts: ObservedServer, log: LogMoment, at now: NIODeadline) {
         takeLag(facts, log, at: now)
         takeCommits(facts, log, at: now)
+        takeLoss(facts, log)
+    }
+
+    private mutating func takeLoss(_ facts: ObservedServer, _ log: LogMoment) {
+        defer { (lastUUID, lastExecuted) = (facts.serverUUID, facts.executed) }
+        guard facts.serverUUID == lastUUID, !facts.isReplicating else { return forgotten = GTIDSet() }
+        // A server that has lost transactions in a crash starts read-only, and can get them back.
+        if !facts.isYetToBeOpened { forgotten.formUnion(lastExecuted.subtracting(facts.executed)) }
+        forgotten = forgotten.intersection(log.required).subtracting(facts.purged)
     }
 
     private mutating func takeLag(_ facts: ObservedServer, _ log: LogMoment, at now: NIODeadline) {

@@ -136,6 +136,11 @@ extension ServerOverview {
     /// Why clients cannot commit at the primary.
     private func writes(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
         let name = server.name
+        if case let forgotten = view.forgotten(by: name), !forgotten.isEmpty {
+            return AlertAnswer(
+                code: .primaryClosed, message: "\(name) has lost transactions, as by RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
+                hint: "Its commits cannot be stored. Make another server the primary with kingbus-ctl failover --force.")
+        }
         let lost = view.required.subtracting(facts.executed)
         if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
             return AlertAnswer(

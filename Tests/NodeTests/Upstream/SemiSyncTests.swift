@@ -59,8 +59,8 @@ import Testing
     private func place(_ offset: UInt64) -> UpstreamPosition { UpstreamPosition(file: Array("b.000001".utf8), offset: offset) }
 
     /// A dump that has arrived up to an offset.
-    private func dump(through offset: UInt64, awaited: UInt64? = nil, heartbeats: UInt64 = 0) -> DumpAssembler.Progress {
-        DumpAssembler.Progress(hasBegun: true, heartbeats: heartbeats, position: place(offset), awaitedEnd: awaited.map(place))
+    private func dump(through offset: UInt64, awaited: UInt64? = nil, gaps: UInt64 = 0) -> DumpAssembler.Progress {
+        DumpAssembler.Progress(hasBegun: true, gaps: gaps, position: place(offset), awaitedEnd: awaited.map(place))
     }
 
     @Test func `only what is committed is acknowledged, and each position once`() {
@@ -91,11 +91,15 @@ import Testing
         var acknowledgement = Acknowledgement()
         try assembler.receive(packets(head + [heartbeat], awaited: []).span.bytes)
         #expect(acknowledgement.next(after: assembler.progress) == place(file.position))
+        // After a reset, the source repeats the end of the deleted file.
+        var idle = assembler.progress
+        idle.heartbeats += 1
+        #expect(acknowledgement.next(after: idle) == nil)
         // The next transaction is not committed yet.
         acknowledgement.propose(100)
-        #expect(acknowledgement.next(after: dump(through: file.position + 100, heartbeats: 2)) == nil)
+        #expect(acknowledgement.next(after: dump(through: file.position + 100, gaps: 2)) == nil)
         acknowledgement.commit(100, through: place(file.position + 100))
-        #expect(acknowledgement.next(after: dump(through: file.position + 100, heartbeats: 2)) == place(file.position + 100))
+        #expect(acknowledgement.next(after: dump(through: file.position + 100, gaps: 2)) == place(file.position + 100))
     }
 
     private func settings(_ values: [(String, String)]) -> SemiSyncSettings? {
