@@ -117,7 +117,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             name: server.name, ageSeconds: Double((NIODeadline.now() - answer.askedAt).nanoseconds) / 1e9,
             lossRisk: server.reasonToLeaveAlone(answer.facts) ?? answer.facts.weaknesses.first,
             unstored: "\(answer.facts.executed.subtracting(state.executed))",
-            isWritable: recent[server.name].map { server.reasonNotToWrite($0) == nil } ?? false)
+            isWritable: recent[server.name].map { server.reasonNotToWrite($0) == nil } ?? false, answeredAt: answer.facts.time)
     }
 
     private var openPrimary: String? { committed.snapshot.state.settings.failover.openPrimary?.name }
@@ -286,6 +286,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .perform(let task, let name):
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
+            target.answeredAt = server.answeredAt
             let isCurrent = confirmation(term: term, epoch: epoch)
             // A late task must not set again what was taken back.
             let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
@@ -340,6 +341,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
             view.primaryQuietSeconds = cluster?.quietSeconds(of: primary.name) ?? 0
             view.lossRisk = cluster?.lossRisk(about: primary.name, log: state.executed)
+            view.answeredAt = cluster?.timeOfLastAnswer(of: primary.name)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
         }
         view.isPulling = upstream.status.state == .running
@@ -490,7 +492,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .endMaintenance: logger.notice("the time of a maintenance is over", metadata: metadata)
         case .resumeMaintenance: logger.notice("the change of the primary is complete, and the maintenance goes on", metadata: metadata)
         case .trust: logger.notice("the primary has the transactions again that it had lost", metadata: metadata)
-        case .close(let cause, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
+        case .close(let cause, _, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)

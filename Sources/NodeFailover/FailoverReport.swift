@@ -11,9 +11,11 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         package var unstored: String
         /// Whether the answer is recent, and shows that clients can commit there.
         package var isWritable: Bool
+        /// The time of the answer, in seconds since 1970 by the server's clock. Releases before 0.7.0 do not report it.
+        package var answeredAt: UInt64?
 
         private enum CodingKeys: String, CodingKey {
-            case name, ageSeconds, unstored, isWritable
+            case name, ageSeconds, unstored, isWritable, answeredAt
             /// Members of release 0.5.0 read this key.
             case lossRisk = "doubt"
         }

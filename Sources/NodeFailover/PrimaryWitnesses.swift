@@ -15,4 +15,7 @@ package protocol PrimaryWitnesses: Sendable {
     ///
     /// - Parameter log: every committed transaction.
     func lossRisk(about primary: String, log: GTIDSet) -> String?
+
+    /// The time of that answer, in seconds since 1970 by the primary's clock; nil if there is none.
+    func timeOfLastAnswer(of primary: String) -> UInt64?
 }

@@ -178,8 +178,13 @@ package struct BinlogContent: RequestParameters {
 package struct TrimAnswer: APIObject {
     @Field("The transactions that the log will never contain, as uuid:1-50.")
     package var gtidSet: String
+    @Field("The time of the server's last answer as the primary, in seconds since 1970 by its own clock; null if it is not known.")
+    package var answeredAt: UInt64?
 
     package init() {}
 
-    package init(gtidSet: String) { self.gtidSet = gtidSet }
+    package init(gtidSet: String, answeredAt: UInt64? = nil) {
+        self.gtidSet = gtidSet
+        self.answeredAt = answeredAt
+    }
 }

@@ -59,6 +59,7 @@ public struct FailoverSettings: Hashable, Sendable {
         // Once it is a member again, empty transactions have these GTIDs.
         if standing == .member { undone.formUnion(self[name]?.surplus ?? GTIDSet()) }
         update(name) { ($0.standing, $0.surplus, $0.reason) = (standing, surplus, reason) }
+        if standing != .left { update(name) { $0.answeredAt = nil } }
     }
 
     fileprivate mutating func update(_ name: String, _ change: (inout RegisteredServer) -> Void) {
@@ -106,6 +107,9 @@ public struct RegisteredServer: Hashable, Sendable {
     /// that Kingbus continues. If it is ``Standing/left``: why it may have reported commits that the log does not have. If it is
     /// ``Standing/undoing``: see ``undoing``.
     public internal(set) var reason = ""
+    /// If it is ``Standing/left``: the time of its last answer as the primary, in seconds since 1970 by its own clock. Nil if it has not answered, or
+    /// was closed below feature level 7.
+    package internal(set) var answeredAt: UInt64?
 
     /// If it is ``Standing/undoing``: the transactions that may be undone; nil if release 0.4.0 has written the step. They are stored as text in
     /// ``reason``, which that release reads and ignores.
@@ -190,6 +194,7 @@ extension ClusterSettings {
         if let known = failover[server.name] {
             var server = server
             (server.standing, server.surplus, server.reason) = (known.standing, known.surplus, known.reason)
+            server.answeredAt = known.answeredAt
             failover.update(server.name) { $0 = server }
         } else {
             failover.servers.append(server)
@@ -325,6 +330,17 @@ extension ClusterSettings {
         return true
     }
 
+    /// Notes what the last answer of a primary has shown, in the entry that closes it.
+    ///
+    /// - Parameters:
+    ///   - lossRisk: why it may have reported commits that the log does not have.
+    ///   - answeredAt: see ``RegisteredServer/answeredAt``.
+    package mutating func noteLastAnswer(of name: String, lossRisk: String?, answeredAt: UInt64?) -> Bool {
+        guard setStanding(.left, of: name, reason: lossRisk ?? "") else { return false }
+        if featureLevel >= .seven { failover.update(name) { $0.answeredAt = answeredAt } }
+        return true
+    }
+
     private mutating func pullFromPrimary() {
         guard let server = failover.openPrimary else { return }
         if upstream.acknowledging == .off { upstream.setAcknowledging(.on) }
@@ -344,7 +360,7 @@ extension RegisteredServer {
     private enum Tag {
         static let name: UInt16 = 1, url: UInt16 = 2, password: UInt16 = 3, serverUUID: UInt16 = 4
         static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8, zone: UInt16 = 9
-        static let leaving: UInt16 = 10
+        static let leaving: UInt16 = 10, answeredAt: UInt16 = 11
     }
 
     func encoded() -> [UInt8] {
@@ -361,6 +377,7 @@ extension RegisteredServer {
         if !zone.isEmpty { writer.field(Tag.zone, zone) }
         // Builds of level 5 refuse this field.
         if isLeaving { writer.field(Tag.leaving, true) }
+        if let answeredAt { writer.field(Tag.answeredAt, answeredAt) }
         return writer.bytes
     }
 
@@ -378,6 +395,7 @@ extension RegisteredServer {
             case Tag.surplus: surplus = try GTIDSet(decoding: value)
             case Tag.reason: reason = value.string
             case Tag.zone: zone = value.string
+            case Tag.answeredAt: answeredAt = try fields.integer(value)
             case Tag.leaving: isLeaving = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }

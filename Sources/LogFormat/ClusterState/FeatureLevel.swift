@@ -32,9 +32,11 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``ArchiveSettings``: the fields from 17 on. ``ClusterSettings``: the record of drills, the name, whether the cluster only
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
+    /// ``RegisteredServer``: the time of its last answer as the primary (field 11).
+    case seven = 7
 
     /// The highest level that this build reads and writes.
-    public static let supported = FeatureLevel.six
+    public static let supported = FeatureLevel.seven
 
     /// The first release that supports it.
     public var release: String {
@@ -45,6 +47,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
         case .four: "0.4.0"
         case .five: "0.5.0"
         case .six: "0.6.0"
+        case .seven: "0.7.0"
         }
     }
 
@@ -127,6 +130,7 @@ extension ClusterSettings {
         Addition("a login of the registered servers", .six) { !$0.sealedServerLogin.isEmpty },
         Addition("the record of a server's former settings", .six) { !$0.formerSettings.isEmpty },
         Addition("giving a server back", .six) { $0.failover.servers.contains(where: \.isLeaving) },
+        Addition("the time of a primary's last answer", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
     ]
 
     /// Something is set that some members cannot read.

@@ -112,7 +112,9 @@ extension ObservedServer {
         let names = variables.keys.filter { !aliases.contains($0) }
         // SHOW VARIABLES would cut long GTID sets.
         let row = try connection.query(
-            "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
+            "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", ")
+                + ", UNIX_TIMESTAMP()")
+        time = row.text(row: 0, column: names.count + 3).flatMap { UInt64($0) }
         do {
             executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
             owned = try GTIDSet(parsingOwned: row.text(row: 0, column: 1) ?? "")

@@ -9,6 +9,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var version = ""
     package var serverUUID = ""
     package var serverID: UInt32 = 0
+    /// The time of the answer, in seconds since 1970 by its own clock.
+    package var time: UInt64?
     package var executed = GTIDSet()
     /// The transactions that are not in its binary log.
     package var purged = GTIDSet()

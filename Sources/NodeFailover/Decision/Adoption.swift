@@ -27,6 +27,7 @@ package struct Adoption: Sendable {
     private let epoch: UInt64
     private let executed: GTIDSet
     private let lossRisk: String?
+    private let answeredAt: UInt64?
 
     package init(of server: RegisteredServer, _ view: FailoverDecision.View) throws(Refusal) {
         guard view.featureLevel >= .five else { throw .membersTooOld }
@@ -44,6 +45,7 @@ package struct Adoption: Sendable {
             }
         }
         (name, epoch, executed, lossRisk) = (server.name, view.settings.primary?.epoch ?? 0, facts.executed, view.lossRisk)
+        answeredAt = view.answeredAt
     }
 
     /// - Parameters:
@@ -54,6 +56,6 @@ package struct Adoption: Sendable {
     package func apply(to settings: inout ClusterSettings, required: GTIDSet, at now: UInt64) -> Bool {
         let old = settings.failover.openPrimary?.name
         guard required.isSubset(of: executed), settings.adoptPrimary(name, of: epoch, at: now) else { return false }
-        return old.map { settings.setStanding(.left, of: $0, reason: lossRisk ?? "") } ?? true
+        return old.map { settings.noteLastAnswer(of: $0, lossRisk: lossRisk, answeredAt: answeredAt) } ?? true
     }
 }

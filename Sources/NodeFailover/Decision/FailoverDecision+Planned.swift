@@ -44,7 +44,9 @@ extension FailoverDecision {
         }
         guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
         guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
-        guard !candidates.contains(where: hasEverything) else { return rememberEvents() ?? .change(.close(.request)) }
+        guard !candidates.contains(where: hasEverything) else {
+            return rememberEvents() ?? .change(.close(.request, answeredAt: view.answeredAt))
+        }
         return .wait(for: "\(candidates.joined(separator: " or ")) to have everything")
     }
 

@@ -36,6 +36,8 @@ package struct FailoverDecision {
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
         package var lossRisk: String?
+        /// The time of that answer, in seconds since 1970 by the primary's clock.
+        package var answeredAt: UInt64?
         /// Whether the cluster pulls from the primary at the moment.
         package var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
@@ -106,8 +108,8 @@ package struct FailoverDecision {
         case resumeMaintenance
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
-        /// - Parameter lossRisk: ``View/lossRisk``, which is stored with the primary.
-        case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil)
+        /// ``View/lossRisk`` and ``View/answeredAt`` are stored with the primary.
+        case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, answeredAt: UInt64? = nil)
         case choose(String)
         case open(String)
         case events(ScheduledEvents)
@@ -132,11 +134,11 @@ package struct FailoverDecision {
                 settings.upstream.blocks.removeAll { $0.serverUUID == serverUUID }
                 settings.upstream.version += 1
                 return true
-            case .close(let cause, let target, let lossRisk):
+            case .close(let cause, let target, let lossRisk, let answeredAt):
                 // A maintenance may have begun since the decision.
                 if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
                 return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
-                    && settings.setStanding(.left, of: primary.server, reason: lossRisk ?? "")
+                    && settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: answeredAt)
             case .choose(let name):
                 let wasMember = settings.failover[primary.server]?.standing == .member
                 guard settings.choosePrimary(name, of: epoch, at: now) else { return false }
@@ -263,7 +265,7 @@ package struct FailoverDecision {
             cause == .request
             ? obstacleToOpening(nil) == nil && !candidates(besides: primaryName).isEmpty
             : reasonNotToReplace == nil && !automaticCandidates.isEmpty
-        return isPossible ? .change(.close(cause, lossRisk: view.lossRisk)) : nil
+        return isPossible ? .change(.close(cause, lossRisk: view.lossRisk, answeredAt: view.answeredAt)) : nil
     }
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.

@@ -19,6 +19,8 @@ struct ServerTarget: Sendable {
     var isCurrent: @Sendable () -> Bool = { false }
     /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
     var login: NodeLogin?
+    /// See ``RegisteredServer/answeredAt``.
+    var answeredAt: UInt64?
     /// For the ``Fence``.
     var reserve: ReserveConnection?
 }

@@ -241,7 +241,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
         progress.take(facts, log: log(), at: .now())
         return monitor.locked {
-            let last = shared.answer
+            var last = shared.answer
+            last?.facts.time = facts.time
             shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
             shared.answeredAt = .now()
             shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil

@@ -16,25 +16,32 @@ import NodeBase
 ///   shutdown, which reports all waiting commits. Nor does it end with that of a rotation, which waits until all commits have ended.
 /// - Before them, the file has a transaction of the cluster. So the server did not write them after a start that Kingbus has not seen.
 /// - No two are from the same connection. A client commits again only after it got an answer.
+/// - They were written soon after its ``LastAnswer``.
 struct SurplusExamination {
     private let surplus: GTIDSet
     /// The transactions of the cluster that the server has.
     private let shared: GTIDSet
+    private let lastAnswer: LastAnswer?
     private var checksum = ChecksumAlgorithm.none
     private var fileNumber = 0
     /// Whether the server has a transaction of the cluster in the current file, or in a later one.
     private var fileHasShared = false
     private var current: GTID?
+    private var isCurrentLate = false
     private var seen = GTIDSet()
     /// The transactions that change data, and the file with the first one.
     private var changes = GTIDSet()
     private var firstFile: Int?
+    private var hasLateChange = false
     private var order = CommitOrder()
     /// Why commits have ended, or may have.
     private var objection: String?
 
-    /// - Parameter executed: all transactions of the server.
-    init(_ surplus: GTIDSet, executed: GTIDSet) {
+    /// - Parameters:
+    ///   - executed: all transactions of the server.
+    ///   - answeredAt: see ``RegisteredServer/answeredAt``.
+    init(_ surplus: GTIDSet, executed: GTIDSet, answeredAt: UInt64? = nil) {
+        lastAnswer = answeredAt.map(LastAnswer.init)
         self.surplus = surplus
         shared = executed.subtracting(surplus)
     }
@@ -50,7 +57,9 @@ struct SurplusExamination {
         case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
         case .previousGTIDs: fileHasShared = try !shared.isSubset(of: PreviousGTIDsEvent(decoding: event, checksum: checksum).gtidSet())
         case .gtid, .gtidTagged:
-            current = try GTIDEvent(decoding: event, checksum: checksum).gtid.flatMap { surplus.contains($0) ? $0 : nil }
+            let transaction = try GTIDEvent(decoding: event, checksum: checksum)
+            isCurrentLate = lastAnswer?.covers(transaction) == false
+            current = transaction.gtid.flatMap { surplus.contains($0) ? $0 : nil }
             if let current { seen.insert(current) }
         case .stop: if firstFile == fileNumber { object("it was shut down while commits waited") }
         case .rotate: if firstFile == fileNumber { object("their commits have ended there") }
@@ -71,6 +80,7 @@ struct SurplusExamination {
     private mutating func noteChange() {
         guard let current, !changes.contains(current) else { return }
         changes.insert(current)
+        hasLateChange = hasLateChange || isCurrentLate
         firstFile = firstFile ?? fileNumber
         if firstFile != fileNumber || !fileHasShared { object("Kingbus has not seen its commits wait since it had started") }
     }
@@ -84,7 +94,8 @@ struct SurplusExamination {
             return "\(Self.purged): \(unseen.brief). \(Remedy(needsCopy: true).hint(at: nil))"
         }
         guard let firstFile else { return nil }
-        let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : nil)
+        let late = hasLateChange ? LastAnswer.objection : nil
+        let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : late)
         return reason.map { "\(Self.reported) (\($0)): \(changes.brief)" }
     }
 
@@ -100,7 +111,8 @@ extension SurplusExamination {
     ///
     /// - Throws: ``ServerTaskError`` that needs a person if a client can miss them.
     static func run(_ surplus: GTIDSet, unprovedReason: String?, at target: ServerTarget) throws(ServerTaskError) {
-        var examination = SurplusExamination(surplus, executed: try ServerSession(at: target).gtidSet("gtid_executed"))
+        var examination = SurplusExamination(
+            surplus, executed: try ServerSession(at: target).gtidSet("gtid_executed"), answeredAt: target.answeredAt)
         do {
             let binlog = try ServerBinlog(
                 at: target.url, password: target.password, wanted: .init(included: surplus), follows: false, stopper: target.tools.stopper)

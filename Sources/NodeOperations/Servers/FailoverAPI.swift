@@ -59,7 +59,8 @@ struct FailoverAPI: FailoverBackend {
             if isForced { failover.waiveHook(in: primary.epoch) }
             return FailoverAnswer(epoch: primary.epoch - 1)
         }
-        let closing = FailoverDecision.Change.close(adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk)
+        let closing = FailoverDecision.Change.close(
+            adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk, answeredAt: overview.view.answeredAt)
         try await proposer.commitStep(of: failover) { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }

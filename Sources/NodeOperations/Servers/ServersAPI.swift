@@ -142,8 +142,8 @@ struct ServersAPI: ServersBackend {
             try consensus.changeSettings(
                 { try $0.trim(name, to: last.subtracting(log), earlier: earlier.subtracting(log)) }, completion: completion)
         }
-        let surplus = committed.snapshot.state.settings.failover[name]?.surplus ?? GTIDSet()
-        return TrimAnswer(gtidSet: "\(surplus.intersection(last))")
+        let server = committed.snapshot.state.settings.failover[name]
+        return TrimAnswer(gtidSet: "\(last.intersection(server?.surplus ?? GTIDSet()))", answeredAt: server?.answeredAt)
     }
 }
 

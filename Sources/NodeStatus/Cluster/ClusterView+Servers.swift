@@ -80,6 +80,8 @@ extension ClusterView: PrimaryWitnesses {
         return seen.lossRisk ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
     }
 
+    package func timeOfLastAnswer(of primary: String) -> UInt64? { sightings(of: primary).compactMap(\.answeredAt).first }
+
     /// Whether a member has just seen that clients can commit at the primary.
     package func isWritable(_ primary: String) -> Bool { sightings(of: primary).contains(where: \.isWritable) }
 

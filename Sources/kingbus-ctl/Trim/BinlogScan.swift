@@ -23,15 +23,19 @@ struct BinlogScan: ~Copyable {
     private var reader: EventReader
     private var hasEnded = false
     private let watched: GTIDSet
+    private let lastAnswer: LastAnswer?
     private var current: GTID?
+    /// The first watched transaction that the last answer does not cover.
+    private(set) var late: GTID?
     /// The connections of the watched transactions that were read so far.
     private(set) var order = CommitOrder()
     /// Complete once ``next()`` was called.
     private(set) var head = Head()
 
-    /// - Parameter watched: the transactions for ``order``.
+    /// - Parameter watched: the transactions for ``order`` and ``late``.
     /// - Throws: ``ToolError`` if the file cannot be read, or is encrypted.
-    init(_ path: String, watching watched: GTIDSet = GTIDSet()) throws(ToolError) {
+    init(_ path: String, watching watched: GTIDSet = GTIDSet(), after lastAnswer: LastAnswer? = nil) throws(ToolError) {
+        self.lastAnswer = lastAnswer
         self.watched = watched
         var input = try ByteInput(path: path)
         let count = try input.fill(atLeast: BinlogMagic.byteCount)
@@ -93,7 +97,9 @@ struct BinlogScan: ~Copyable {
             let checksum = reader.checksum
             head.earlier = try PreviousGTIDsEvent(decoding: reader.head, checksum: checksum).gtidSet()
         case .gtid, .gtidTagged:
-            current = try GTIDEvent(decoding: reader.head, checksum: reader.checksum).gtid
+            let transaction = try GTIDEvent(decoding: reader.head, checksum: reader.checksum)
+            current = transaction.gtid
+            if late == nil, let current, watched.contains(current), lastAnswer?.covers(transaction) == false { late = current }
             return current
         case .query, .transactionPayload:
             guard let current, watched.contains(current) else { break }

@@ -43,19 +43,21 @@ struct BinlogTrim {
             return Result(reason: "\(binlog.path) does not list the transactions of earlier files", needsAttention: true)
         }
         let surplus: GTIDSet
+        let answer: TrimAnswer
         do throws(ClusterError) {
             guard let server = try await servers().servers.first(where: { $0.serverUUID == stopped.serverUUID }) else {
                 return Result(reason: "the server is not registered (see kingbus-ctl servers add)", needsAttention: true)
             }
             let content = BinlogContent(gtidSet: "\(binlog.transactions)", earlierGTIDSet: "\(earlier)")
-            surplus = try Self.set(try await claim(server.name, content))
+            answer = try await claim(server.name, content)
+            surplus = try Self.set(answer)
         } catch {
             // A refusal is normal: most servers that start were not the primary.
             return Result(reason: "\(error)", needsAttention: error.code != .failure)
         }
         guard !surplus.isEmpty else { return Result(reason: "the cluster has all of the server's transactions") }
-        if let gtid = try binlog.reported(among: surplus) {
-            return Result(reason: "the server has reported \(gtid) as done, because its client has committed again", needsAttention: true)
+        if let reason = try binlog.reasonToKeep(surplus, answeredAt: answer.answeredAt) {
+            return Result(reason: reason, needsAttention: true)
         }
         return Result(gtidSet: "\(surplus)", keptIn: try binlog.cut(surplus, keepingIn: stopped.directory))
     }

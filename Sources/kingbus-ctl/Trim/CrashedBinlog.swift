@@ -20,11 +20,14 @@ struct CrashedBinlog {
         self.transactions = transactions
     }
 
-    /// One of these transactions that the file shows to be reported to its client; nil if there is none.
-    func reported(among surplus: GTIDSet) throws(ToolError) -> GTID? {
-        var scan = try BinlogScan(path, watching: surplus)
+    /// Why a client may have been told about one of these transactions; nil if the file shows no reason.
+    ///
+    /// - Parameter answeredAt: the time of the server's last answer, in seconds since 1970 by its own clock.
+    func reasonToKeep(_ surplus: GTIDSet, answeredAt: UInt64?) throws(ToolError) -> String? {
+        var scan = try BinlogScan(path, watching: surplus, after: answeredAt.map(LastAnswer.init))
         while try scan.next() != nil {}
-        return scan.order.reported
+        if let gtid = scan.order.reported { return "the server has reported \(gtid) as done, because its client has committed again" }
+        return scan.late.map { "the server may have reported \($0) as done: \(LastAnswer.objection)" }
     }
 
     /// Cuts transactions from the end of the file, and keeps them in another one. MySQL then rolls them back when it starts.

@@ -25,5 +25,27 @@ extension IntegrationTests {
             #expect(try await clients.missing(in: "safe.t", at: site["db2"]) == [])
             try await site.waitToHold("db1", because: "its GTIDs were reset")
         }
+
+        @Test("commits from long after the last answer of a crashed primary are neither cut nor undone")
+        func oldAnswer() async throws {
+            let site = try await Site.forFailover()
+            let former = site["db1"]
+            site.link(to: "db1").cut()
+            let cut = try await former.value("SELECT UNIX_TIMESTAMP()")
+            try await site.waitForPrimary(otherThan: "db1")
+            try await eventually("the last answer to be old") { try await former.value("SELECT UNIX_TIMESTAMP() > \(cut) + 10") == "1" }
+            try await former.execute(
+                "SET GLOBAL rpl_semi_sync_source_enabled = OFF; SET timestamp = \(cut); INSERT INTO safe.t VALUES (1, 0)")
+            await former.kill()
+            site.link(to: "db1").repair()
+            // Only the log can carry the time to the next leader.
+            await site.cluster.kill(site.cluster.nodes.map(\.name))
+            try await site.cluster.startAll()
+            let reason = "after its last answer"
+            try await site.insist("servers", "trim", former.folder.path("data"), "--json") { $0.contains(reason) }
+            try await former.start()
+            try await site.waitToHold("db1", because: reason)
+            #expect(try await former.value("SELECT COUNT(*) FROM safe.t") == "1")
+        }
     }
 }

@@ -32,7 +32,7 @@ struct ControlRules {
             let isReturning = task.owner(at: name) == primary.former && standing != .member
             if isReturning, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
-        case .change(.close(let cause, _, _)) where cause.isAutomatic:
+        case .change(.close(let cause, _, _, _)) where cause.isAutomatic:
             if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
             if cause == .silence, quietSeconds < Double(settings.policy.detectSeconds) {
                 return "the primary is replaced after \(quietSeconds) s"

@@ -292,13 +292,13 @@ final class FailoverSimulation {
 
     /// Checks a step against what the servers have answered.
     private func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
-        if case .close(.silence, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
+        if case .close(.silence, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
         if case .choose(let name) = change, let server = server(name),
             log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
         {
             fail("\(name) is chosen, and skips transactions that it needs")
         }
-        if case .close(.request, _, _) = change, let primary = settings.failover.primary, view.facts[primary.server] != nil {
+        if case .close(.request, _, _, _) = change, let primary = settings.failover.primary, view.facts[primary.server] != nil {
             let next = view.facts.keys.filter { $0 != primary.server && (primary.target.isEmpty || $0 == primary.target) }
             if next.allSatisfy({ answers[$0]?.facts.hasBackupLock == true }) { fail("a sound primary is closed while a backup runs") }
         }
@@ -356,7 +356,7 @@ final class FailoverSimulation {
                 return change.apply(to: &settings, epoch: epoch, at: simulation.wallClock)
             }
             guard isCommitted else { return }
-            if case .close(let cause, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
+            if case .close(let cause, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
             if case .open = change { simulation.totals.changes += 1 }
             simulation.note("\(change)")
