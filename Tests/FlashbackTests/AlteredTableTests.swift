@@ -443,13 +443,28 @@ import Testing
             try undone(columns, held: [0b011, 0b010], [[1, 2], [3]]) == ["UPDATE `shop`.`t` SET `at`=`at`, `v`=2 WHERE `id`<=>1 LIMIT 1;"])
         #expect(
             try undone(columns, held: [0b111, 0b010], [[1, 2, 0, 0, 0, 0], [3]]) == [
-                "UPDATE `shop`.`t` SET `v`=2, `at`='0000-00-00 00:00:00' WHERE `id`<=>1 LIMIT 1;"
+                "UPDATE `shop`.`t` SET `v`=2, `at`=`at` WHERE `id`<=>1 LIMIT 1;"
             ])
         // Its value today depends on a time zone that is not known.
         let statement = "ALTER TABLE t MODIFY at DATETIME ON UPDATE NOW()"
         #expect(
             try undone(columns, held: [0b111, 0b010], [[1, 2, 0, 0, 0, 1], [3]], statement) == [
                 "UPDATE `shop`.`t` SET `at`=`at`, `v`=2 WHERE `id`<=>1 LIMIT 1;"
+            ])
+    }
+
+    @Test("a time gets its old value only in the rows in which the UPDATE has changed it")
+    func untouchedTimes() throws {
+        var script = BinlogScript()
+        script.begin()
+        let columns: [ScriptColumn] = [.tiny("id"), .tiny("v"), .timestamp("at")]
+        script.table(1, "t", columns)
+        script.rows(.updateRows, 1, columnCount: 3, [[1, 2, 0, 0, 0, 0], [1, 3, 0, 0, 0, 0], [2, 2, 0, 0, 0, 0], [2, 3, 0, 0, 0, 1]])
+        script.commit()
+        #expect(
+            try Self.result(script) == [
+                "UPDATE `shop`.`t` SET `v`=2, `at`='0000-00-00 00:00:00' WHERE `id`<=>2 LIMIT 1;",
+                "UPDATE `shop`.`t` SET `v`=2, `at`=`at` WHERE `id`<=>1 LIMIT 1;",
             ])
     }
 

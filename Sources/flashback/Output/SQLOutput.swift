@@ -251,7 +251,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
             let isChanged = after >= 0 && !rows.after(after).isSame(as: value)
             guard isChanged || table.changesByItself[column] else { continue }
             table.assignments.append(column, isFirst: isFirst, to: &sink)
-            writer.write(value, as: .sql, into: &sink)
+            // `c`=`c` stops ON UPDATE CURRENT_TIMESTAMP. The logged value would also erase a time that was written later.
+            if isChanged { writer.write(value, as: .sql, into: &sink) } else { sink.append(contentsOf: table.names[column]) }
             isFirst = false
         }
         return true
