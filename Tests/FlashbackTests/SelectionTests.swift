@@ -57,6 +57,22 @@ import Testing
         #expect(warnings.contains { $0.contains("--changed does not select all rows") }, "\(warnings)")
     }
 
+    @Test("--changed refuses a statement without row images, unless --type leaves it out")
+    func changedByStatement() throws {
+        var script = BinlogScript()
+        script.begin()
+        script.query("UPDATE t SET price = 0")
+        script.table(1, "t", columns: 2, names: ["price", "stock"])
+        script.rows(.updateRows, 1, columnCount: 2, [[1, 2], [0, 2]])
+        script.commit()
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let file = try folder.write(script.bytes)
+        let refused = try Self.undo("--table", "shop.t", "--changed", "price").examine([file]).verdict
+        #expect(refused.blockers.map(\.reason) == ["a statement without row images: UPDATE t SET price = 0"])
+        #expect(try Self.undo("--changed", "price", "--type", "update").examine([file]).verdict.blockers.isEmpty)
+    }
+
     @Test("an empty --gtid is wrong usage")
     func emptyGTIDs() { #expect((try? Flashback.parse(["--gtid", "", "binlog.000012"])) == nil) }
 

@@ -190,7 +190,8 @@ package struct FilterOptions: ParsableArguments {
         filter.threads = Set(thread.map { UInt64($0) })
         guard !changed.isEmpty else { return filter }
         guard type.isEmpty || filter.changes == [.update] else { throw ValidationError("--changed selects only updates; leave out --type") }
-        filter.changes = [.update]
+        // A statement without row images may have changed the column, too. Only --type leaves it out without a word.
+        if type.isEmpty { filter.changes = [.update, .statement] }
         filter.conditions += try changed.map { name in
             guard let condition = RowCondition(changed: name) else {
                 throw ValidationError("--changed '\(name)' is not the name of one column; repeat the option for several")
