@@ -22,9 +22,17 @@ import Testing
         let file = try folder.writePrivate(String(repeating: "5a", count: 32), to: "secret")
         let sealed = try #require(try login(key, secretFile: file).sealed)
         #expect(try Sealer(file: file).open(sealed, label: Sealer.archiveCredentialsLabel) == Array(key.profileText.utf8))
-        #expect(
-            try login(key).sealed == nil && login(key, isDetached: true).sealed == []
-                && login(key).nextStep?.contains("--credentials-file") == true)
+    }
+
+    @Test(arguments: [false, true]) func `the node gets that key also if the restore had no secret file`(isDetached: Bool) throws {
+        let (folder, key) = (try TemporaryFolder(), try StoreCredentials(accessKeyID: "new", secretAccessKey: "s"))
+        defer { withExtendedLifetime(folder) {} }
+        let restored = try login(key, isDetached: isDetached)
+        try restored.handOver(in: folder.path)
+        let sealed = try #require(restored.sealed)
+        let sealer = try Sealer(file: folder.path("secret"), dataDirectory: folder.path)
+        #expect(try sealer.open(sealed, label: Sealer.archiveCredentialsLabel) == Array(key.profileText.utf8))
+        #expect(restored.nextStep == nil)
     }
 
     @Test func `the archived key stays only for the same cluster at the same place, if no other way is named`() throws {

@@ -24,7 +24,7 @@ package enum KeyFile {
                     --secret-file; for a new cluster, or if no node has it any more, create it with: \(command(path))
                     """)
             }
-            try create(path)
+            try create(path, secret: try Sealer.randomBytes(SecretKey.byteCount))
             return try read(path, makesKey: false)
         }
         defer { explicit_bzero(&text, text.count) }
@@ -94,8 +94,9 @@ package enum KeyFile {
         bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    private static func create(_ path: String) throws(NodeError) {
-        let text = Array((hexadecimal(try Sealer.randomBytes(SecretKey.byteCount)) + "\n").utf8)
+    /// Writes a file with one secret, which only the owner can read.
+    static func create(_ path: String, secret: [UInt8]) throws(NodeError) {
+        let text = Array((hexadecimal(secret) + "\n").utf8)
         let temporary = path + ".new"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw NodeError("the secret file \(path) cannot be created: \(String(cString: strerror(errno)))") }

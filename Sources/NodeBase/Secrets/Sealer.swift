@@ -38,9 +38,13 @@ package final class Sealer: Sendable {
 
     /// Reads the secret file, or creates one if it does not exist.
     ///
-    /// - Parameter makesKey: whether a secret may be created.
-    package convenience init(file path: String, makesKey: Bool = true) throws(NodeError) {
-        self.init(keys: try KeyFile.read(path, makesKey: makesKey))
+    /// - Parameters:
+    ///   - makesKey: whether a secret may be created.
+    ///   - dataDirectory: its ``InterimSecret`` is read, too, if it has one.
+    package convenience init(file path: String, makesKey: Bool = true, dataDirectory: String? = nil) throws(NodeError) {
+        var keys = try KeyFile.read(path, makesKey: makesKey)
+        if let dataDirectory { keys += try InterimSecret.keys(in: dataDirectory) }
+        self.init(keys: keys)
     }
 
     package static func randomBytes(_ count: Int) throws(NodeError) -> [UInt8] {

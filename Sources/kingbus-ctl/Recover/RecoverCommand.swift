@@ -137,6 +137,7 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
         let isAllowed = isTable || !confirmation.dryRun ? try confirmation.allows(change, connection.output) : false
         if isAllowed {
             try await blocking { () throws(ClusterError) in try cluster.restore(as: name, in: directory, restored) }
+            try login.handOver(in: directory)
             if isTable { Terminal.write(Array(report.doneText.utf8)) }
         }
         if !isTable { Terminal.write(try JSON.encode(report.result(isDone: isAllowed)) + [UInt8(ascii: "\n")]) }

@@ -15,6 +15,8 @@ struct RestoredLogin {
     private(set) var isTemporary = false
     /// What the user must do or know after the start. A second line is a command.
     private(set) var nextStep: String?
+    /// What ``sealed`` is encrypted with, if there is no secret file yet.
+    private var interimSecret: InterimSecret?
 
     /// - Parameters:
     ///   - credentials: those of `--credentials-file`.
@@ -27,18 +29,19 @@ struct RestoredLogin {
         guard let url = try? StoreURL(parsing: url), case .s3 = url.place else { return }
         completedURL = credentials.flatMap { try? url.completed(by: $0) }?.description
         let isSame = !isDetached && archived.flatMap { try? StoreURL(parsing: $0.url) }?.isSamePlace(as: url) == true
-        if let credentials, let secretFile {
+        if let credentials {
             do throws(NodeError) {
-                let sealer = try Sealer(file: secretFile, makesKey: false)
+                let sealer: Sealer
+                if let secretFile {
+                    sealer = try Sealer(file: secretFile, makesKey: false)
+                } else {
+                    let secret = try InterimSecret()
+                    interimSecret = secret
+                    sealer = secret.sealer
+                }
                 sealed = try sealer.seal(Array(credentials.profileText.utf8), label: Sealer.archiveCredentialsLabel)
             } catch { throw ClusterError(.failure, "\(error)") }
             isTemporary = credentials.sessionToken != nil
-        } else if credentials != nil {
-            // The old secret file may be copied later, and then the archived key is better than none.
-            if isSame { sealed = nil }
-            nextStep =
-                "There was no secret file to encrypt the access key with. Give it to the running node:\n"
-                + "kingbus-ctl archive set --credentials-file FILE"
         } else if let archived, !archived.sealedCredentials.isEmpty, url.namedLogin == nil {
             if isSame { sealed = nil }
             nextStep =
@@ -46,6 +49,13 @@ struct RestoredLogin {
                     ? "The node uses the access key that the lost cluster had stored."
                     : "The node finds its credentials as this command did.")
                 + " To give it another key:\nkingbus-ctl archive set --credentials-file FILE"
+        }
+    }
+
+    /// Leaves in the new data directory what the node needs to decrypt the key.
+    func handOver(in directory: String) throws(ClusterError) {
+        do throws(NodeError) { try interimSecret?.write(to: directory) } catch {
+            throw ClusterError(.failure, "\(error)", hint: "start the node, and run kingbus-ctl archive set --credentials-file FILE")
         }
     }
 }

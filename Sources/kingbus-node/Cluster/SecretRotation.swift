@@ -17,13 +17,14 @@ final class SecretRotation: Sendable {
     private let failover: Failover
     private let mysql: MySQLService
     private let observer: ClusterObserver
+    private let dataDirectory: String
     private let logger: Logger
     /// The last alerts about the secret files that were logged.
     private let loggedSecretAlerts = Reloadable<[AlertAnswer]>([])
 
     init(
         sealer: Sealer, consensus: Consensus, upstream: Upstream, failover: Failover, mysql: MySQLService, observer: ClusterObserver,
-        logger: Logger
+        dataDirectory: String, logger: Logger
     ) {
         self.sealer = sealer
         self.consensus = consensus
@@ -31,12 +32,15 @@ final class SecretRotation: Sendable {
         self.failover = failover
         self.mysql = mysql
         self.observer = observer
+        self.dataDirectory = dataDirectory
         self.logger = logger
     }
 
     /// Lets users log in with the passwords in the cluster's settings.
     func applyPasswords(in settings: ClusterSettings) {
+        let neededOther = sealer.report.needsOther
         sealer.follow(settings)
+        if neededOther, !sealer.report.needsOther { InterimSecret.remove(from: dataDirectory) }
         mysql.logins.setAccounts(sealer.accounts(settings))
     }
 

@@ -149,7 +149,8 @@ final class Node: Sendable {
         observer.certificates.set((try? configuration.certificates()) ?? [])
         let proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
         secretRotation = SecretRotation(
-            sealer: sealer, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, observer: observer, logger: logger)
+            sealer: sealer, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, observer: observer,
+            dataDirectory: log.directory, logger: logger)
         purger = Purger(
             log: log, consensus: consensus, peers: peers, mysql: mysql, diskGuard: diskGuard, observer: observer, proposer: proposer,
             logger: logger)

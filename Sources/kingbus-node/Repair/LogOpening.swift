@@ -95,7 +95,10 @@ struct LogOpening: Sendable {
         let result: Result<Void, any Error>
         do {
             let archive = try damage.archive.map {
-                ArchiveSource(opener: ArchiveOpener(sealer: try Sealer(file: configuration.secretFile, makesKey: false)), settings: $0)
+                ArchiveSource(
+                    opener: ArchiveOpener(
+                        sealer: try Sealer(file: configuration.secretFile, makesKey: false, dataDirectory: configuration.dataDirectory)),
+                    settings: $0)
             }
             let source = SegmentSource(local: local, tls: tls, members: damage.others, archive: archive, logger: logger)
             result = .success(try await complete(damage, source))

@@ -45,7 +45,8 @@ struct NodeStart {
         if let cut = recovered.cutOff { logger.notice("a crash had left the log's end incomplete: \(cut)") }
         let isAlone = configuration.isAlone
         let sealer = try Sealer(
-            file: configuration.secretFile, makesKey: recovered.state.map(\.settings.keyCheck.isEmpty) ?? isAlone)
+            file: configuration.secretFile, makesKey: recovered.state.map(\.settings.keyCheck.isEmpty) ?? isAlone,
+            dataDirectory: log.directory)
 
         // Use one thread for all steps of a commit: to wake up another thread takes longer than the steps themselves.
         let core = MultiThreadedEventLoopGroup(numberOfThreads: 1)

@@ -116,6 +116,24 @@ extension IntegrationTests {
             #expect(statements[0].count >= 8 && statements[0] == statements[1])
         }
 
+        @Test("a detached copy reads S3 with the key that the restore was given, although only the node gets the secret file")
+        func detachedFromS3() async throws {
+            let archived = try await Site.withArchive(place: try ArchivePlace(try await TestStore.s3OrFolder()))
+            try await archived.write(megabytes: 3)
+            try await archived.purgeLocalLog()
+            let node = try NodeProcess("copy", upstreamPort: nil, as: account, flags: ["--secret-file", archived.cluster.secretFile])
+            try await restore(archived.place, for: node, "--detached")
+            let interimSecret = "\(node.dataDirectory)/interim-secret"
+            for _ in ["the first start", "a start without the interim secret"] {
+                try await node.start()
+                try await eventually("the copy to read the archive") {
+                    try await control(["archive", "verify"], on: node)
+                    return !FileManager.default.fileExists(atPath: interimSecret)
+                }
+                try await node.stop()
+            }
+        }
+
         @Test("a detached copy beside the running cluster is a source for pitr, and touches neither the primary nor the archive")
         func detached() async throws {
             async let starting = MySQLServer.start("spare")
