@@ -111,6 +111,33 @@ extension IntegrationTests {
             }
         }
 
+        @Test("an encrypted table is loaded without opening the keyring of the machine's MySQL")
+        func keyring() async throws {
+            guard let home = try await RealServers.home(of: .v84) else { return }
+            let shop = try await BackedUpShop(release: .v84)
+            let (folder, files) = (shop.site.folder, FileManager.default)
+            let stock = try String(contentsOfFile: "\(home)/stock/mysqld", encoding: .utf8)
+            let match = stock.firstMatch(of: /--basedir=(\S+)/)
+            let base = try #require(match.map { String($0.1) })
+            for (place, name) in [("bin", "mysqld"), ("lib/plugin", "component_keyring_file.so")] {
+                try files.createSymbolicLink(atPath: folder.path(name), withDestinationPath: "\(base)/\(place)/\(name)")
+            }
+            _ = try folder.write(#"{"components": "file://component_keyring_file"}"#, to: "mysqld.my")
+            _ = try folder.write(#"{"path": "\#(folder.path("keyring"))", "read_only": false}"#, to: "component_keyring_file.cnf")
+            let script = stock.replacing("\(base)/bin", with: folder.path).replacing("\(base)/lib/plugin", with: folder.path)
+            let wrapper = try folder.write(script, to: "wrapper")
+            try files.setAttributes([.posixPermissions: 0o700], ofItemAtPath: wrapper)
+
+            // The primary of the tests has no keyring, so only its dump has an encrypted table.
+            try await shop.primary.execute("ALTER TABLE shop.orders COMMENT 'encrypted'")
+            let dump = try await shop.dump()
+            try await Command.succeed("/bin/sed", ["-i", "s/COMMENT='encrypted'/ENCRYPTION='Y'/", dump])
+            let accident = try await shop.lose([.coupons], by: "DROP TABLE shop.coupons")
+            try await shop.restore(["shop.coupons", "--backup", dump, "--mysqld", wrapper] + shop.into)
+            try await shop.expect(accident, in: "shop_restored")
+            #expect(!files.fileExists(atPath: folder.path("keyring")), "a server creates the file when it opens it")
+        }
+
         /// The name, size and time of each file.
         private static func listing(of folder: String) async throws -> String {
             try await Command.succeed("/usr/bin/find", [folder, "-printf", "%p %s %T@\n"]).text

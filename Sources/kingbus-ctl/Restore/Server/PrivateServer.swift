@@ -18,6 +18,8 @@ final class PrivateServer {
     /// The options of the next start, besides those that it always has.
     var options: [String] = []
     private var running: (process: BoundProcess, space: SpaceMonitor)?
+    /// Nil before the first run. Later runs need the keys that it has made.
+    private var launch: PrivateKeyring.Launch?
 
     init(_ program: ServerProgram, in folder: ScratchFolder) throws(ClusterError) {
         self.program = program
@@ -108,10 +110,18 @@ final class PrivateServer {
         ]
         let output = "\(folder.path)/mysqld.log"
         unlink(output)
+        let launch = try preparedLaunch()
         let process = try BoundProcess(
-            program.path, always + (geteuid() == 0 ? ["--user=root"] : []) + arguments + options + program.options,
+            launch.path, always + (geteuid() == 0 ? ["--user=root"] : []) + arguments + options + launch.options,
             environment: program.environment, output: output)
         running = (process, SpaceMonitor(of: folder.path, killing: process.id))
+    }
+
+    private func preparedLaunch() throws(ClusterError) -> PrivateKeyring.Launch {
+        if let launch { return launch }
+        let prepared = try PrivateKeyring(folder: folder.path, dataPath: dataPath).prepare(for: program)
+        launch = prepared
+        return prepared
     }
 
     private func end() {

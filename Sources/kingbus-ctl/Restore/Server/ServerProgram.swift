@@ -6,6 +6,8 @@ import Glibc
 /// The mysqld of this machine, and the settings that all its runs get.
 struct ServerProgram {
     let path: String
+    /// The path by which mysqld knows itself. It differs from ``path`` if that is a wrapper script.
+    let executable: String
     let release: ServerVersion
     let environment: [String: String]
     /// Whether it runs in the time zone of the primary's machine.
@@ -36,6 +38,7 @@ struct ServerProgram {
                 hint: "name MySQL's mysqld with --mysqld")
         }
         self.path = path
+        executable = asking.lastLines.compactMap { $0.firstMatch(of: /^(\/.*?) +Ver [0-9]/) }.first.map { String($0.1) } ?? path
         self.environment = environment
         self.options = options
         release = ServerVersion(parsing: version.1)
