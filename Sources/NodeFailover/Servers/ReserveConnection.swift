@@ -5,7 +5,7 @@ import MySQLClient
 ///
 /// Nobody can log in there if a CREATE USER or GRANT waits for its ACK, or if waiting commits have taken all connections. The ``Fence`` ends that, and
 /// needs one connection for it. The other ones are given up when the server is silent, but nobody waits for an answer over this one.
-final class ReserveConnection: @unchecked Sendable {  // `monitor` protects `kept`, and a thread uses the connection only while it has removed it.
+final class ReserveConnection: @unchecked Sendable {  // `monitor` protects `kept`; a thread removes what it uses.
     typealias Session = (connection: MySQLConnection, facts: ObservedServer)
 
     /// How long the server keeps it, in seconds. That also holds after this node's machine has failed.
