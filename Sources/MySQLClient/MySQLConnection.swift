@@ -106,6 +106,9 @@ package final class MySQLConnection {
 
     deinit { channel.close() }
 
+    /// Lets the connection outlive a network that is silent while it is idle. Otherwise the kernel probes it, and gives it up.
+    package func stopProbing() { channel.stopProbing() }
+
     // MARK: - Questions
 
     /// Sends one statement and waits for its answer. The result of a statement without rows has no columns.

@@ -59,6 +59,8 @@ struct ServerChannel: Sendable {
         }
     }
 
+    func stopProbing() { _ = channel.setOption(.socketOption(.so_keepalive), value: 0) }
+
     /// Whether a read would wait.
     var isIdle: Bool { inbox.isEmpty }
 

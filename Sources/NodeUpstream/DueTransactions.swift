@@ -17,11 +17,13 @@ struct DueTransactions {
         start = dump
     }
 
+    /// Whether the dump has brought nothing since, and the log still lacks some of them.
+    func areAwaited(from dump: DumpAssembler.Progress, log: GTIDSet) -> Bool { dump.position == start.position && !gtids.isSubset(of: log) }
+
     /// Whether the dump claims to have sent everything, although the log still lacks some of them.
     ///
     /// - Parameter log: it must have all that was taken from the dump.
     func areMissed(by dump: DumpAssembler.Progress, log: GTIDSet) -> Bool {
-        dump.position == start.position && dump.assembledBytes == 0 && dump.heartbeats >= start.heartbeats + Self.idleHeartbeats
-            && !gtids.isSubset(of: log)
+        areAwaited(from: dump, log: log) && dump.assembledBytes == 0 && dump.heartbeats >= start.heartbeats + Self.idleHeartbeats
     }
 }

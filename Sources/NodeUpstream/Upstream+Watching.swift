@@ -87,7 +87,10 @@ extension Upstream {
                     publishStatus()
                 }
                 shared.withLock { $0.serverExecuted = executed }
-                self.connection?.due = DueTransactions(of: facts, dump: connection.handler.progress)
+                // Checks can be as frequent as heartbeats, so they must not begin the count again.
+                if connection.due?.areAwaited(from: connection.handler.progress, log: committed.snapshot.state.executed) != true {
+                    self.connection?.due = DueTransactions(of: facts, dump: connection.handler.progress)
+                }
                 noteAlone(GTIDSet(), at: connection.candidate)
                 // If the server does not report its sources, do not end the dump: the replica with its server_uuid may be a copy of it.
                 if let failure, failure.endsDump, failure.alert != .upstreamFollows || facts.sources != nil {

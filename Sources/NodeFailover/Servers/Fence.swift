@@ -47,16 +47,19 @@ struct Fence {
             session = ServerSession(connection, to: target)
         }
         try session.takeLock()
-        var fence: Fence
-        do throws(ServerTaskError) { fence = try Fence(in: session) } catch {
+        var opened = try? Fence(in: session)
+        if opened == nil {
+            let isAwaitingACK = try session.keepOutClients(besides: [], unreported: &unreported)
+            opened = try? Fence(in: session)
             // Steps 2 and 3 need only one connection, and end the commits that keep out the others.
-            guard try session.keepOutClients(besides: [], unreported: &unreported) else { throw error }
-            let end = try session.binlogEnd()
-            try session.disconnectClients(besides: [], unreported: &unreported)
-            try session.acknowledge(end)
-            session = try ServerSession(changing: target)
-            fence = try Fence(in: session)
+            if opened == nil, isAwaitingACK {
+                let end = try session.binlogEnd()
+                try session.disconnectClients(besides: [], unreported: &unreported)
+                try session.acknowledge(end)
+                session = try ServerSession(changing: target)
+            }
         }
+        var fence = if let opened = opened.take() { opened } else { try Fence(in: session) }
         try fence.close(unreported: &unreported)
         session.releaseLock()
     }

@@ -10,14 +10,18 @@ final class ReserveConnection: @unchecked Sendable {  // `monitor` protects `kep
 
     /// How long the server keeps it, in seconds. That also holds after this node's machine has failed.
     private static let idleSeconds = 3600
+    /// The lowest `max_user_connections` that leaves room for it, also with seven nodes.
+    private static let minUserConnections = 40
 
     private let monitor = Monitor()
     private var kept: Session?
 
     /// Keeps a new login instead of the last one if commits at its server wait for ACKs. Otherwise it keeps none.
     func renew(with session: Session) {
-        // The last connections of a server are for its clients, and for the dump.
-        guard session.facts.hasFreeConnection else { return }
+        // The last connections of a server are for its clients, the dump and the tasks.
+        let limit = session.facts["max_user_connections"].flatMap { Int($0) } ?? 0
+        guard session.facts.hasFreeConnection, limit == 0 || limit >= Self.minUserConnections else { return }
+        session.connection.stopProbing()
         let isNeeded = session.facts.waitsForACK && (try? session.connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil
         monitor.locked { kept = isNeeded ? session : nil }
     }

@@ -61,6 +61,8 @@ package struct ServerProgress: Hashable, Sendable {
     /// Its `server_uuid` and `gtid_executed` in the last answer.
     private var lastUUID = ""
     private var lastExecuted = GTIDSet()
+    /// Its own transactions in the log that the last answer did not show, although it accepted writes.
+    private var lastUnknown = GTIDSet()
 
     package init() {}
 
@@ -72,10 +74,14 @@ package struct ServerProgress: Hashable, Sendable {
     }
 
     private mutating func takeLoss(_ facts: ObservedServer, _ log: LogMoment) {
-        defer { (lastUUID, lastExecuted) = (facts.serverUUID, facts.executed) }
+        let own = facts.isReadOnly ? GTIDSet() : log.required.committed(at: facts.serverUUID)
+        let unknown = own.subtracting(facts.executed).subtracting(facts.owned)
+        defer { (lastUUID, lastExecuted, lastUnknown) = (facts.serverUUID, facts.executed, unknown) }
         guard facts.serverUUID == lastUUID, !facts.isReplicating else { return forgotten = GTIDSet() }
         // A server that has lost transactions in a crash starts read-only, and can get them back.
         if !facts.isYetToBeOpened { forgotten.formUnion(lastExecuted.subtracting(facts.executed)) }
+        // This node may have started after the reset. One answer is not enough, because the log may be newer.
+        forgotten.formUnion(unknown.intersection(lastUnknown))
         forgotten = forgotten.intersection(log.required).subtracting(facts.purged)
     }
 

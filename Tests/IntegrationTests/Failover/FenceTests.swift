@@ -118,21 +118,37 @@ extension IntegrationTests {
             #expect(try await clients.missing(in: "safe.t", at: site[site.waitForPrimary(otherThan: former)]) == [])
         }
 
-        @Test("a former primary is fenced although a CREATE USER waits there, and nobody can log in")
+        @Test("a former primary is fenced although a CREATE USER waits there, and nobody can log in", .needsNamespaces)
         func lockedOut() async throws {
-            let site = try await Site.forFailover(layout: .loopback)
+            let site = try await Site.onHosts()
             let former = site["db1"]
             try await site.waitForConnections(to: "db1")
-            try await site.cluster.control("upstream", "stop", "--yes")
+            try await site.silenceHost(of: "db1")
             async let statement = former.query("CREATE USER late")
             try await eventually("logins to hang") { (try? await former.query("DO 1", within: .seconds(2))) == nil }
-            former.signal(SIGSTOP)
-            try await site.waitFor("db1 to be silent", site.report) { $0["db1"]?.reachedBy == [] }
             try await site.waitForPrimary(otherThan: "db1")
-            former.signal(SIGCONT)
+            try await site.revive("db1")
             try await site.waitToHold("db1", because: "cannot be undone")
             let answer = try? await statement
             #expect(answer == nil)
+        }
+
+        @Test("a user without a role gets advice, and a former primary is fenced although waiting commits have all its connections")
+        func full() async throws {
+            let site = try await Site.forFailover(layout: .loopback, options: ["--max-connections=30"])
+            try await site.primary.execute("GRANT ALL ON *.* TO app; DROP ROLE kingbus_role")
+            try await site.insist("servers", "list") { $0.contains("SET DEFAULT ROLE kingbus_role TO `kingbus`@`%`") }
+            try await site.insist("status")
+            try await site.waitForConnections(to: "db1")
+            try await site.cluster.control("upstream", "stop", "--yes")
+            let clients = WritingClients(of: site, (0..<3).flatMap { _ in Self.pool(at: "db1") })
+            try await clients.write {
+                try await eventually("db1 to be full") { clients.refusals > 0 }
+                try await site.insist("failover", "--to", "db2", "--force")
+                try await site.waitFor("db1 to be fenced", site.report) { !["left", "fenced"].contains($0["db1"]?.standing) }
+            }
+            #expect(clients.reported.isEmpty)
+            try await site.expectEqualServers()
         }
     }
 }

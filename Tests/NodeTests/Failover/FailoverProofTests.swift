@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import MySQLClient
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import NodeFailover
@@ -155,6 +156,25 @@ import Testing
         }
         let found = examination.reasonToKeep(unprovedReason: nil)
         #expect(reason.map { found?.contains($0) == true } ?? (found == nil), "\(found ?? "")")
+    }
+
+    @Test(arguments: [(5, true), (110, true), (111, false)] as [(UInt64, Bool)])
+    func `the last answer covers ten seconds`(written: UInt64, isCovered: Bool) throws {
+        var rest = [2] + [UInt8](repeating: 0, count: 16)
+        rest.append(written * 1_000_000 + 999_999, byteCount: 7)
+        let event = EventEnvelope(timestamp: 100, serverID: 1, checksum: .none).gtid(1, rest)
+        let transaction = try GTIDEvent(decoding: event.span.bytes, checksum: .none)
+        #expect(LastAnswer(at: 100).covers(transaction) == isCovered)
+    }
+
+    @Test func `a node that starts after a reset notices it, and takes no waiting commit for one`() {
+        var facts = ServerSamples.overview({ _ in }, seen: { _ in }).view.facts["db1"]!
+        var progress = ServerProgress()
+        (facts.executed, facts.owned) = (Self.set("db1:1"), Self.set("db1:2"))
+        for (log, forgotten) in [("db1:1-10", GTIDSet()), ("db1:1-11", Self.set("db1:3-10"))] {
+            progress.take(facts, log: LogMoment(required: Self.set(log)), at: .now())
+            #expect(progress.forgotten == forgotten)
+        }
     }
 
     // MARK: - Replicas

@@ -22,6 +22,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case countsLaterWrites
     /// A primary is replaced automatically although it was seen to report commits without an ACK.
     case ignoresLossRisk
+    /// The entry that closes a primary lacks the time of its last answer.
+    case forgetsLastAnswer
     /// A replication filter is not noticed.
     case ignoresFilters
     /// A server is opened while a replica accepts writes.

@@ -258,6 +258,7 @@ final class FailoverSimulation {
         view.facts = recent.mapValues(\.facts)
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
         if sabotage != .ignoresLossRisk { view.lossRisk = lossRisk }
+        if sabotage != .forgetsLastAnswer { view.answeredAt = answeredAt }
         view.primaryQuietSeconds = sabotage == .ignoresDetectTime ? .infinity : quietSeconds
         if sabotage != .ignoresGaps { view.progress = progress }
         if sabotage != .ignoresServerIDs { view.serverIDs = answers.mapValues(\.facts.serverID) }
@@ -280,6 +281,8 @@ final class FailoverSimulation {
     }
 
     private var quietSeconds: Double { Double(now - (settings.failover.primary.flatMap { lastSign[$0.server] } ?? 0)) / 1e6 }
+
+    private var answeredAt: UInt64? { settings.failover.openPrimary.flatMap { lastSign[$0.name] }.map { $0 / 1_000_000 } }
 
     private var lossRisk: String? {
         guard let facts = settings.failover.openPrimary.flatMap({ answers[$0.name]?.facts }) else { return nil }
@@ -408,7 +411,7 @@ final class FailoverSimulation {
     }
 
     private func execute(_ task: ServerTask, at server: SimulatedServer, of term: Int) -> ServerTask.Outcome {
-        let outcome = server.perform(task, sabotage)
+        let outcome = server.perform(task, answeredAt: settings.failover[server.name]?.answeredAt, sabotage)
         guard outcome.failure == nil else { return outcome }
         if task.needsLock, task != .endEarlierTask, trustedIn[server.name] ?? 0 > term {
             fail("a former leader changes \(server.name), on whose answer the next one has relied: \(task.name)")
@@ -450,6 +453,7 @@ final class FailoverSimulation {
             server.isReachable = false
             server.hasDDL = chance(10)
             later(draw(200_000...15_000_000)) { _ in server.isReachable = true }
+            if server === primary, settings.featureLevel >= .seven { later(12_000_000) { $0.crashAfterReporting(server) } }
         case 6...7: changeLeader()
         case 10...11 where server.isRunning && settings.failover.primary?.step == .open: tamper(with: server)
         case 12 where server === primary: promoteByHand(insteadOf: server)
@@ -459,6 +463,17 @@ final class FailoverSimulation {
             later(draw(1_000_000...40_000_000)) { _ in server.hasBackupLock = false }
         default: requestChange()
         }
+    }
+
+    /// A person lets the commits of a former primary go on while it is still cut off, and it crashes.
+    private func crashAfterReporting(_ server: SimulatedServer) {
+        guard server.isRunning, !server.isReadOnly, settings.failover[server.name]?.standing == .left,
+            now > (lastSign[server.name] ?? 0) + 11_000_000
+        else { return }
+        note("\(server.name) stops waiting, and crashes")
+        server.crash(afterReporting: nextRow, at: now / 1_000_000)
+        nextRow += 1
+        later(1_000_000) { $0.restart(server) }
     }
 
     /// A person does something at a server after which commits end without an ACK.
@@ -518,7 +533,7 @@ final class FailoverSimulation {
         guard !FailoverDecision(makeView()).candidates(besides: [settings.failover.primary?.server ?? ""]).isEmpty else { return }
         let isAccepted = commit(by: "ann") { settings in
             isForced
-                ? FailoverDecision.Change.close(.request, target: target.name, lossRisk: lossRisk).apply(
+                ? FailoverDecision.Change.close(.request, target: target.name, lossRisk: lossRisk, answeredAt: answeredAt).apply(
                     to: &settings, epoch: epoch, at: wallClock)
                 : settings.leavePrimary(to: target.name, at: wallClock)
         }
@@ -531,7 +546,7 @@ final class FailoverSimulation {
 
     /// The last member is upgraded, and a person uses what that allows.
     private func upgrade() {
-        settings.featureLevel = chance(80) ? .six : .five
+        settings.featureLevel = chance(80) ? .seven : .five
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let maxPerHour = wallSecond > 1000 ? 1 : draw(1...3)

@@ -54,6 +54,8 @@ final class SimulatedServer {
     private(set) var isTampered = false
     /// The transactions that waited for an ACK when it crashed.
     private var crashed = GTIDSet()
+    /// The second of its last commit, if a person had switched the waiting off before that crash.
+    private var lateWrite: UInt64?
     /// Whether a replication filter leaves out every other row.
     var hasFilter = false
     /// Transactions with rows that it has left out because of their `server_id`.
@@ -77,6 +79,7 @@ final class SimulatedServer {
         facts.serverUUID = "\(uuid)"
         facts.serverID = UInt32(serverID + 1)
         facts.executed = executed
+        if !isReadOnly { facts.owned = waiting }
         facts.isReadOnly = isReadOnly
         facts.isSuperReadOnly = isReadOnly
         facts.isOffline = isOffline
@@ -185,11 +188,18 @@ final class SimulatedServer {
 
     // MARK: - Life
 
-    /// A crash after a person's change that Kingbus has not seen is a limit of the proof, which the manual names. So such a server is shut down.
+    /// A crash soon after a person's change that Kingbus has not seen is a limit of the proof, which the manual names. So such a server is shut down.
     func kill() {
         guard !isTampered else { return shutDown() }
         crashed = waiting
         isRunning = false
+    }
+
+    /// A person switches semi-synchronous replication off, a client commits, and the server crashes. Its binlog looks as if all had waited.
+    func crash(afterReporting row: Int, at second: UInt64) {
+        write(row)
+        (crashed, lateWrite) = (waiting, second)
+        shutDown()
     }
 
     /// A clean shutdown reports all waiting commits.
@@ -240,7 +250,7 @@ final class SimulatedServer {
     // MARK: - Tasks
 
     /// Does what `ServerTask.perform(at:)` does at a real server.
-    func perform(_ task: ServerTask, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
+    func perform(_ task: ServerTask, answeredAt: UInt64?, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
         func failed(_ reason: String, needsPerson: Bool = false) -> ServerTask.Outcome {
             ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsPerson: needsPerson))
         }
@@ -265,7 +275,9 @@ final class SimulatedServer {
             return ServerTask.Outcome(expendable: unreported)
         case .examine(let surplus, let unprovedReason):
             let changes = items.map(\.transaction).filter { $0.row != nil && surplus.contains($0.gtid) }
-            let isCrash = unprovedReason == nil && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
+            let isLate = answeredAt.map { lateWrite ?? 0 > $0 + 10 } ?? false
+            let isCrash =
+                unprovedReason == nil && !isLate && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
             let isCovered = sabotage == .coversErrantRows && unprovedReason?.contains("replica") == true
             return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsPerson: true)
         case .undo(let surplus):
