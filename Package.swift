@@ -73,6 +73,8 @@ let package = Package(
 
         // CRC-32 and CRC-32C with the processor's instructions.
         .target(name: "CChecksums", cSettings: cSettings),
+        // The system calls that limit where a program can write.
+        .systemLibrary(name: "CLandlock"),
         // OpenSSL's hashes, ciphers and keys.
         .systemLibrary(name: "CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
         // The functions of glibc that give freed memory back to the system.
@@ -205,7 +207,8 @@ let package = Package(
         program(
             "kingbus-ctl",
             [
-                "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
+                "Archive", "BinlogInput", "BinlogReader", "CLandlock", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient",
+                "MySQLWire",
                 "Networking", "NodeBase", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
             ]),
         // Prints, searches and verifies binlogs.

@@ -24,7 +24,10 @@ final class BoundProcess {
     /// - Parameters:
     ///   - environment: all its variables.
     ///   - output: the file to which its stdout and stderr are appended.
-    init(_ program: String, _ arguments: [String], environment: [String: String], output: String) throws(ClusterError) {
+    ///   - writable: the folders of its ``WriteLimit``; nil for no limit.
+    init(_ program: String, _ arguments: [String], environment: [String: String], output: String, writable: [String]? = nil)
+        throws(ClusterError)
+    {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw .system("\(program) cannot be started")
@@ -52,7 +55,8 @@ final class BoundProcess {
         let variables = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
         defer { for text in words + variables { free(text) } }
         var id: pid_t = 0
-        let result = posix_spawn(&id, "/bin/sh", &actions, &attributes, words, variables)
+        let spawn = { posix_spawn(&id, "/bin/sh", &actions, &attributes, words, variables) }
+        let result = writable.map { WriteLimit.start(writingOnlyBelow: $0, spawn) } ?? spawn()
         guard result == 0 else {
             close(ends[1])
             throw .system("\(program) cannot be started", result)

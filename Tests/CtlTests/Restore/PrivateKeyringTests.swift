@@ -19,6 +19,13 @@ import Testing
         try PrivateKeyring(folder: scratch.path, dataPath: scratch.path).redirect(production.path("mysqld"), options: options)
     }
 
+    @Test(.enabled(if: WriteLimit.isEnforced)) func `a limited program changes no file outside of its folder`() throws {
+        let script = "cd \(scratch.path); mkdir a; cp \(original) b; mv b a; echo lost >\(original); rm \(original)"
+        let process = try BoundProcess("/bin/sh", ["-c", script], environment: [:], output: scratch.path("log"), writable: [scratch.path])
+        #expect(process.wait {} != 0)
+        #expect(production.text("keyring") == "keys" && scratch.text("a/b") == "keys")
+    }
+
     private func isCopy(_ path: String) -> Bool {
         path.hasPrefix(scratch.path) && FileManager.default.contents(atPath: path) == Data("keys".utf8)
     }

@@ -109,7 +109,7 @@ struct PrivateKeyring {
     }
 
     /// The last value of an option, which stands after `=` or in the next word.
-    private static func value(of wanted: String, in options: [String]) -> String? {
+    static func value(of wanted: String, in options: [String]) -> String? {
         let words = options.flatMap { option -> [String] in
             option.wholeMatch(of: /(--[^= ]+)[= ](.*)/).map { [String($0.1), String($0.2)] } ?? [option]
         }

@@ -111,9 +111,12 @@ final class PrivateServer {
         let output = "\(folder.path)/mysqld.log"
         unlink(output)
         let launch = try preparedLaunch()
+        // A backup or a statement of the log can name any file, such as a tablespace of production.
+        let temporary = ["tmpdir", "innodb_tmpdir"].compactMap { PrivateKeyring.value(of: $0, in: launch.options) }
         let process = try BoundProcess(
             launch.path, always + (geteuid() == 0 ? ["--user=root"] : []) + arguments + options + launch.options,
-            environment: program.environment, output: output)
+            environment: program.environment, output: output,
+            writable: [folder.path] + temporary.flatMap { $0.split(separator: ":").map(String.init) })
         running = (process, SpaceMonitor(of: folder.path, killing: process.id))
     }
 
@@ -158,7 +161,8 @@ final class PrivateServer {
         return ClusterError(
             .failure, "\(Self.name) (\(program.path)) \(what)\(signal): \(reasons.joined(separator: "; "))",
             hint: reasons.contains { $0.contains("Permission denied") }
-                ? "AppArmor or SELinux may keep mysqld out of this folder; name one that it may use with --temp-dir"
+                ? "it may write only in its folder, so no tablespace or option may name a file outside of it; "
+                    + "if AppArmor or SELinux keep mysqld out of that folder, name another one with --temp-dir"
                 : "name the backup's release with --mysqld; give settings that its data needs, such as a keyring, with --mysqld-option")
     }
 }
