@@ -42,7 +42,7 @@ extension IntegrationTests {
             await site.cluster.kill(site.cluster.nodes.map(\.name))
             try await site.cluster.startAll()
             let reason = "after its last answer"
-            try await site.insist("servers", "trim", former.folder.path("data"), "--json") { $0.contains(reason) }
+            try await site.insist("servers", "trim", former.folder.path("data"), "--output", "json") { $0.contains(reason) }
             try await former.start()
             try await site.waitToHold("db1", because: reason)
             #expect(try await former.value("SELECT COUNT(*) FROM safe.t") == "1")

@@ -63,7 +63,7 @@ import Testing
         let answers: [(inout ObservedServer, Int64) -> Void] = [
             { $0.slowCommits = [UInt64($1 / 5)] },
             { $0.slowCommits = $1 == 5 ? [] : [7] },
-            { ($0.slowCommits, $0.executed) = ([7], ServerSamples.set("db1:1-\(5 + $1 / 5)")) },
+            { ($0.slowCommits, $0.executed) = ([7], ServerSamples.set("db1:1-\(10 + $1 / 5)")) },
             { ($0.slowCommits, $0.binlogBytes) = ([7], UInt64($1 / 5)) },
             { facts, _ in (facts.owned, facts.isLocked) = (ServerSamples.set("db1:11"), true) },
         ]

@@ -75,7 +75,7 @@ struct PrivateKeyring {
     private func rewrite(_ source: String, to target: String) throws(ClusterError) {
         guard let bytes = FileManager.default.contents(atPath: source) else { return }
         var text = String(decoding: bytes, as: UTF8.self)
-        if let entry = text.firstMatch(of: /"path"\s*:\s*("(?:[^"\\]|\\.)*")/) {
+        if let entry = text.firstMatch(of: /"path"\s*:\s*("(?:[^\x22\\]|\\.)*")/) {
             let path = try copy(try? JSONDecoder().decode(String.self, from: Data(entry.1.utf8)))
             let quoted = String(decoding: (try? JSONEncoder().encode(path)) ?? Data(), as: UTF8.self)
             text.replaceSubrange(entry.range, with: "\"path\": \(quoted)")
