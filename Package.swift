@@ -34,8 +34,8 @@ let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
 let pageFiles = ["index.html", "page.css", "elements.js", "api.js", "charts.js", "topology.js", "sections.js", "page.js"]
 
-func module(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil, resources: [Resource]? = nil) -> Target {
-    .target(name: name, dependencies: dependencies, path: path, resources: resources, swiftSettings: settings)
+func module(_ name: String, in folder: String, _ dependencies: [Target.Dependency], resources: [Resource]? = nil) -> Target {
+    .target(name: name, dependencies: dependencies, path: "\(folder)/\(name)", resources: resources, swiftSettings: settings)
 }
 
 func program(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
@@ -72,55 +72,60 @@ let package = Package(
         // MARK: - C
 
         // CRC-32 and CRC-32C with the processor's instructions.
-        .target(name: "CChecksums", cSettings: cSettings),
+        .target(name: "CChecksums", path: "Sources/System/CChecksums", cSettings: cSettings),
         // The system calls that limit where a program can write.
-        .systemLibrary(name: "CLandlock"),
+        .systemLibrary(name: "CLandlock", path: "Sources/System/CLandlock"),
         // OpenSSL's hashes, ciphers and keys.
-        .systemLibrary(name: "CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CLibcrypto", path: "Sources/System/CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
         // The functions of glibc that give freed memory back to the system.
-        .systemLibrary(name: "CMalloc"),
+        .systemLibrary(name: "CMalloc", path: "Sources/System/CMalloc"),
         // gzip files, and zlib in connections and in MariaDB's events.
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        .systemLibrary(name: "CZlib", path: "Sources/System/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         // zstd in files, connections, transactions and the archive.
-        .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(name: "CZstd", path: "Sources/System/CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
 
         // MARK: - The library for other packages. Only these targets have public declarations.
 
         // The codec of binlogs: bytes, events, GTID sets, rows and the definitions of tables.
-        module("Common", ["CChecksums", "CLibcrypto", "CZlib", "CZstd"]),
+        module("Common", in: "Sources", ["CChecksums", "CLibcrypto", "CZlib", "CZstd"]),
         // MySQL's client/server protocol without IO: packets, logins, commands, results, and the SQL that replicas send.
-        module("MySQLWire", ["CLibcrypto", "CZlib", "CZstd", "Common"]),
+        module("MySQLWire", in: "Sources/Library", ["CLibcrypto", "CZlib", "CZstd", "Common"]),
         // The format of Kingbus's own log: entries, segments, their indexes, and the replicated state with all settings.
-        module("LogFormat", ["CLibcrypto", "Common", "MySQLWire"]),
+        module("LogFormat", in: "Sources/Library", ["CLibcrypto", "Common", "MySQLWire"]),
         // Reads the events of a file, also a compressed one, for the library, the tools and the node. It has no public declarations.
-        module("BinlogReader", ["Common", "LogFormat"]),
+        module("BinlogReader", in: "Sources/Library", ["Common", "LogFormat"]),
         // Reads the row changes of binlog files, and exports Common, MySQLWire and LogFormat.
-        module("KingbusBinlog", ["BinlogReader", "Common", "LogFormat", "MySQLWire"]),
+        module("KingbusBinlog", in: "Sources/Library", ["BinlogReader", "Common", "LogFormat", "MySQLWire"]),
 
         // MARK: - Parts of several programs
 
         // Consensus without IO and clock.
-        module("Raft", []),
+        module("Raft", in: "Sources/Shared", []),
         // The log on a disk: segment files, recovery, repair, and the thread that writes.
-        module("LogStore", ["Common", "LogFormat"]),
+        module("LogStore", in: "Sources/Shared", ["Common", "LogFormat"]),
         // TCP connections and name lookups. Other packages would take a module with the name Network for that of Apple.
-        module("Networking", ["Common", nioCore, nioPosix, nioSSL]),
+        module("Networking", in: "Sources/Shared", ["Common", nioCore, nioPosix, nioSSL]),
         // What a program needs from its process: stderr, progress, password prompts and output files.
-        module("Terminal", ["Common"]),
+        module("Terminal", in: "Sources/Shared", ["Common"]),
         // The rules of all command lines: errors in one line, and no password in the list of processes.
-        module("ToolArguments", ["Common", "Terminal", argumentParser]),
+        module("ToolArguments", in: "Sources/Shared", ["Common", "Terminal", argumentParser]),
         // A client of MySQL servers, what a server reports about itself, and what Kingbus needs from it.
-        module("MySQLClient", ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
+        module(
+            "MySQLClient", in: "Sources/Shared",
+            ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
         // Named objects in S3 or in a folder.
-        module("ObjectStore", ["CLibcrypto", "Common", "Networking", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL, subprocess]),
+        module(
+            "ObjectStore", in: "Sources/Shared",
+            ["CLibcrypto", "Common", "Networking", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL, subprocess]),
         // The archive's objects: names, compression, encryption and the catalog.
-        module("Archive", ["CLibcrypto", "CZstd", "Common", "LogFormat", "LogStore", "ObjectStore"]),
+        module("Archive", in: "Sources/Shared", ["CLibcrypto", "CZstd", "Common", "LogFormat", "LogStore", "ObjectStore"]),
         // The bodies of the nodes' HTTP API, and a client.
         module(
-            "ClusterAPI", ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+            "ClusterAPI", in: "Sources/Shared",
+            ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
         // Files, data directories, archives and servers as inputs of the tools, with their filters and options.
         module(
-            "BinlogInput",
+            "BinlogInput", in: "Sources/Shared",
             [
                 "Archive", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Terminal",
                 argumentParser,
@@ -129,43 +134,44 @@ let package = Package(
         // MARK: - Parts of the node
 
         // Errors, log lines, secrets, and the audit of changes.
-        module("NodeBase", ["CLibcrypto", "Common", "LogFormat", "MySQLWire", "Terminal", logging, nioCore, nioSSL]),
+        module("NodeBase", in: "Sources/Node", ["CLibcrypto", "Common", "LogFormat", "MySQLWire", "Terminal", logging, nioCore, nioSSL]),
         // Runs Raft on the log, makes entries, and shows what is committed.
-        module("NodeConsensus", ["Common", "LogFormat", "LogStore", "NodeBase", "Raft", logging, nioCore]),
+        module("NodeConsensus", in: "Sources/Node", ["Common", "LogFormat", "LogStore", "NodeBase", "Raft", logging, nioCore]),
         // The connections between members, and their protocol.
         module(
-            "NodePeers",
+            "NodePeers", in: "Sources/Node",
             [
                 "Common", "LogFormat", "LogStore", "MySQLWire", "Networking", "NodeBase", "NodeConsensus", "Raft", logging, nioCore,
                 nioPosix, nioSSL,
             ]),
         // Chooses a server, reads its binlog, and acknowledges commits.
         module(
-            "NodeUpstream",
+            "NodeUpstream", in: "Sources/Node",
             [
                 "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeBase", "NodeConsensus",
                 logging, nioCore, nioPosix, nioTLS,
             ]),
         // Writes the log to the archive, and opens the archive for the other parts.
         module(
-            "NodeArchive", ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
+            "NodeArchive", in: "Sources/Node",
+            ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
         // The MySQL port: connections, dumps, binlog files and SQL.
         module(
-            "NodeServing",
+            "NodeServing", in: "Sources/Node",
             [
                 "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeArchive", "NodeBase",
                 "NodeConsensus", "ObjectStore", logging, nioCore, nioPosix, nioSSL, nioTLS, lifecycle,
             ]),
         // Monitors the registered servers, replaces the primary, and undoes transactions of a former one.
         module(
-            "NodeFailover",
+            "NodeFailover", in: "Sources/Node",
             [
                 "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeUpstream",
                 logging, nioCore, subprocess,
             ]),
         // The HTTP server: the table of routes, their description, and the live page.
         module(
-            "NodeAdmin",
+            "NodeAdmin", in: "Sources/Node",
             [
                 "CLibcrypto", "ClusterAPI", "Common", "LogStore", "Networking", "NodeBase", hummingbird, hummingbirdCore, hummingbirdTLS,
                 logging, nioCore, nioHTTP1, nioSSL, lifecycle,
@@ -173,11 +179,11 @@ let package = Package(
             resources: pageFiles.map { .embedInCode("Page/\($0)") }),
         // The connections, files, memory and disk space that a node may use.
         module(
-            "NodeResources",
+            "NodeResources", in: "Sources/Node",
             ["CMalloc", "ClusterAPI", "LogFormat", "LogStore", "NodeAdmin", "NodeBase", "NodePeers", "NodeServing", logging, nioCore]),
         // The members' reports, the views of the cluster and its servers, alerts and metrics.
         module(
-            "NodeStatus",
+            "NodeStatus", in: "Sources/Node",
             [
                 "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive", "NodeBase",
                 "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeUpstream", "ObjectStore", "Raft",
@@ -185,7 +191,7 @@ let package = Package(
             ]),
         // The operations of the HTTP API, with one type for each group of routes, and the purge of the log.
         module(
-            "NodeOperations",
+            "NodeOperations", in: "Sources/Node",
             [
                 "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive",
                 "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeStatus", "NodeUpstream",
@@ -229,7 +235,7 @@ let package = Package(
         // MARK: - Tests
 
         // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
-        module("TestSupport", ["Common", "LogFormat", "LogStore", "ObjectStore"], path: "Tests/TestSupport"),
+        module("TestSupport", in: "Tests", ["Common", "LogFormat", "LogStore", "ObjectStore"]),
         // The layers of the sources, and the public declarations of the library.
         tests("StructureTests", ["KingbusBinlog"], exclude: ["library.txt"]),
         // The library, with bytes that real servers have written.

@@ -24,75 +24,77 @@ import Testing
     /// For each row of the table: where its constants are. Some limits are not a constant of ours.
     private static let rows: [String: [String]] = {
         let sql = "Common/SQL/SQLLimits"
-        let session = "NodeServing/SQL/SessionVariables"
-        let prepared = "NodeServing/SQL/PreparedStatements"
-        let http = "NodeAdmin/AdminServer"
-        let failover = "LogFormat/ClusterState/FailoverSettings"
-        let drill = "LogFormat/ClusterState/DrillRecord"
+        let session = "Node/NodeServing/SQL/SessionVariables"
+        let prepared = "Node/NodeServing/SQL/PreparedStatements"
+        let http = "Node/NodeAdmin/AdminServer"
+        let failover = "Library/LogFormat/ClusterState/FailoverSettings"
+        let drill = "Library/LogFormat/ClusterState/DrillRecord"
         return [
-            "connections to a node's MySQL port": ["NodeServing/Connection/ServingBudget maxConnections"],
+            "connections to a node's MySQL port": ["Node/NodeServing/Connection/ServingBudget maxConnections"],
             "connections of one user there": [],
-            "readers with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
-            "TLS connections with large buffers": ["NodeServing/Connection/ServingBudget maxDumps"],
-            "readers that read ahead in blocks of up to 2 MiB": ["NodeServing/Dump/ReadAhead maxDumps"],
-            "readers of the archive": ["NodeServing/Files/ArchiveDumpLimiter maxDumps"],
-            "time for which a reader waits for its turn there, or for the store": ["NodeServing/Files/ArchiveDumpLimiter waitTimeout"],
-            "user name with bounds": ["NodeServing/Connection/LoginName maxBytes"],
-            "bytes that wait in the kernel for one reader": ["NodeServing/Connection/MySQLPort maxUnsentBytes"],
-            "time to log in there": ["NodeServing/Connection/ReplicaConnection loginTimeout"],
+            "readers with large buffers": ["Node/NodeServing/Connection/ServingBudget maxDumps"],
+            "TLS connections with large buffers": ["Node/NodeServing/Connection/ServingBudget maxDumps"],
+            "readers that read ahead in blocks of up to 2 MiB": ["Node/NodeServing/Dump/ReadAhead maxDumps"],
+            "readers of the archive": ["Node/NodeServing/Files/ArchiveDumpLimiter maxDumps"],
+            "time for which a reader waits for its turn there, or for the store": ["Node/NodeServing/Files/ArchiveDumpLimiter waitTimeout"],
+            "user name with bounds": ["Node/NodeServing/Connection/LoginName maxBytes"],
+            "bytes that wait in the kernel for one reader": ["Node/NodeServing/Connection/MySQLPort maxUnsentBytes"],
+            "time to log in there": ["Node/NodeServing/Connection/ReplicaConnection loginTimeout"],
             "logins a second": [],
             "wrong passwords of a user from one address before logins take three seconds": [
-                "NodeServing/Connection/Logins maxFast"
+                "Node/NodeServing/Connection/Logins maxFast"
             ],
-            "packet of a client that has not logged in": ["MySQLWire/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
+            "packet of a client that has not logged in": ["Library/MySQLWire/Packets/PacketFraming maxUnauthenticatedPayloadBytes"],
             "packet, such as a request for a binlog dump with its GTID set": [
-                "NodeServing/Connection/ReplicaConnection maxCommandBytes"
+                "Node/NodeServing/Connection/ReplicaConnection maxCommandBytes"
             ],
             "SQL statement": ["\(sql) maxStatementBytes"],
             "parts of a statement": ["\(sql) maxTokens", "\(sql) maxOperators", "\(sql) maxNesting"],
             "columns of a SELECT": ["\(sql) maxColumns"],
             "text that a statement reads and makes": ["\(sql) maxWorkBytes"],
-            "pattern of LIKE": ["NodeServing/SQL/LikePattern maxCharacters"],
+            "pattern of LIKE": ["Node/NodeServing/SQL/LikePattern maxCharacters"],
             "user variables of a connection": ["\(session) maxUserVariables", "\(session) maxUserVariableBytes"],
             "prepared statements of a connection": ["\(prepared) maxCount", "\(prepared) maxTextBytes"],
             "answer of the upstream about definitions": [
-                "NodeServing/Definitions/Definitions answerTimeout", "NodeServing/Definitions/DefinitionSession maxAnswerBytes",
+                "Node/NodeServing/Definitions/Definitions answerTimeout", "Node/NodeServing/Definitions/DefinitionSession maxAnswerBytes",
             ],
-            "connections of a node to the upstream for definitions": ["NodeServing/Definitions/Definitions maxConnections"],
+            "connections of a node to the upstream for definitions": ["Node/NodeServing/Definitions/Definitions maxConnections"],
             "connections to a node's admin port": ["\(http) maxConnections"],
             "time for TLS and the first request there": ["\(http) firstRequestTimeout"],
-            "connections to a node's peer port": ["NodePeers/Peers maxConnections", "NodePeers/Peers maxStrangers"],
-            "time for TLS and the greeting there": ["NodePeers/InboundPeer handshakeTimeout"],
+            "connections to a node's peer port": ["Node/NodePeers/Peers maxConnections", "Node/NodePeers/Peers maxStrangers"],
+            "time for TLS and the greeting there": ["Node/NodePeers/InboundPeer handshakeTimeout"],
             "open files of a node": [],
             "path and headers of an HTTP request": ["\(http) maxHeadBytes", "\(http) maxHeaders"],
             "path of a change": ["\(http) maxPathBytes"],
             "body of an HTTP request, such as one with a GTID set": ["\(http) maxBodyBytes"],
-            "members of a cluster": ["LogFormat/ClusterState/Membership maxMembers"],
-            "name of a node": ["NodeOperations/Members/MembersAPI maxNameBytes"],
-            "users": ["NodeOperations/Users/UsersAPI maxUsers"],
-            "consumers": ["NodeOperations/Retention/ConsumersAPI maxConsumers"],
-            "name of a user or consumer": ["NodeOperations/Users/UsersAPI maxNameBytes"],
-            "time for which an old password works": ["NodeOperations/Users/UsersAPI maxKeptSeconds"],
+            "members of a cluster": ["Library/LogFormat/ClusterState/Membership maxMembers"],
+            "name of a node": ["Node/NodeOperations/Members/MembersAPI maxNameBytes"],
+            "users": ["Node/NodeOperations/Users/UsersAPI maxUsers"],
+            "consumers": ["Node/NodeOperations/Retention/ConsumersAPI maxConsumers"],
+            "name of a user or consumer": ["Node/NodeOperations/Users/UsersAPI maxNameBytes"],
+            "time for which an old password works": ["Node/NodeOperations/Users/UsersAPI maxKeptSeconds"],
             "registered MySQL servers": ["\(failover) maxServers", "\(failover) maxNameBytes"],
             "zone of a server": ["\(failover) maxNameBytes"],
-            "maintenance": ["LogFormat/ClusterState/FailoverPolicy maxSeconds", "LogFormat/ClusterState/FailoverPolicy maxReasonBytes"],
-            "history": ["LogFormat/ClusterState/History maxEvents", "LogFormat/ClusterState/History maxBytes"],
+            "maintenance": [
+                "Library/LogFormat/ClusterState/FailoverPolicy maxSeconds", "Library/LogFormat/ClusterState/FailoverPolicy maxReasonBytes",
+            ],
+            "history": ["Library/LogFormat/ClusterState/History maxEvents", "Library/LogFormat/ClusterState/History maxBytes"],
             "report of a drill": ["\(drill) maxNameBytes", "\(drill) maxReasonBytes", "\(drill) maxGTIDBytes"],
             "time for which retention exceeds its limits for the proved backup": ["\(drill) maxHoldSeconds"],
-            "servers of `upstream set`": ["NodeOperations/Upstream/UpstreamReplacement maxServers"],
-            "URL of a MySQL server": ["NodeOperations/Upstream/UpstreamReplacement maxStoredBytes"],
+            "servers of `upstream set`": ["Node/NodeOperations/Upstream/UpstreamReplacement maxServers"],
+            "URL of a MySQL server": ["Node/NodeOperations/Upstream/UpstreamReplacement maxStoredBytes"],
             "password of a MySQL server": [
-                "NodeOperations/Upstream/UpstreamReplacement maxPasswordBytes", "Terminal/PasswordInput maxBytes",
+                "Node/NodeOperations/Upstream/UpstreamReplacement maxPasswordBytes", "Shared/Terminal/PasswordInput maxBytes",
             ],
-            "size of a segment": ["LogFormat/ClusterState/ClusterSettings minSegmentSize"],
+            "size of a segment": ["Library/LogFormat/ClusterState/ClusterSettings minSegmentSize"],
             "event of a binlog": [
-                "MySQLClient/DumpDecoder maxEventBytes", "Common/Events/Payload/TransactionPayloadReader maxEventBytes",
+                "Shared/MySQLClient/DumpDecoder maxEventBytes", "Common/Events/Payload/TransactionPayloadReader maxEventBytes",
                 "Common/Events/MariaDB/CompressedEventReader maxEventBytes",
             ],
             "transaction": [],
             "levels of a JSON value": ["Common/Rows/JSONB maxDepth"],
             "levels of parentheses in `--where`": ["\(sql) maxNesting"],
-            "file of `--schema`": ["BinlogInput/Schema/SchemaStore maxFileBytes"],
+            "file of `--schema`": ["Shared/BinlogInput/Schema/SchemaStore maxFileBytes"],
             "`~/.config/kingbus/ctl.yaml`": ["kingbus-ctl/Client/ConfigurationFile maxBytes"],
             "other options, and lists of them": [],
         ]

@@ -35,7 +35,7 @@ import Testing
         try files.createDirectory(at: output, withIntermediateDirectories: true)
         defer { try? files.removeItem(at: output) }
         let info = try JSONDecoder().decode(TargetInfo.self, from: try run(["swiftc", "-print-target-info"]))
-        let folders = ["CLibcrypto", "CZlib", "CZstd"].map { "\(Checkout.root.path)/Sources/\($0)" } + ["\(build)/CChecksums.build"]
+        let folders = ["CLibcrypto", "CZlib", "CZstd"].map { "\(Checkout.root.path)/Sources/System/\($0)" } + ["\(build)/CChecksums.build"]
         for module in try Checkout.libraryModules() {
             _ = try run(
                 [
