@@ -198,6 +198,13 @@ let package = Package(
                 "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
             ]),
 
+        // MARK: - Jobs
+
+        // Undoes the row changes of a binlog: as SQL, as a binlog, or on a server.
+        module(
+            "Undo", in: "Sources/Jobs",
+            ["Archive", "BinlogInput", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
+
         // MARK: - Programs
 
         // The server. It reads the options, and creates, connects and stops the parts.
@@ -224,13 +231,10 @@ let package = Package(
                 "BinlogInput", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal", "ToolArguments",
                 argumentParser,
             ]),
-        // Undoes row changes.
+        // The command line of the job Undo.
         program(
             "flashback",
-            [
-                "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
-                "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
-            ]),
+            ["BinlogInput", "ClusterAPI", "Common", "MySQLWire", "Terminal", "ToolArguments", "Undo", argumentParser, nioCore, nioPosix]),
 
         // MARK: - Tests
 
@@ -287,7 +291,7 @@ let package = Package(
         // flashback, with small files.
         tests(
             "FlashbackTests",
-            ["BinlogInput", "BinlogReader", "Common", "LogFormat", "TestSupport", "ToolArguments", "flashback", argumentParser]),
+            ["BinlogInput", "BinlogReader", "Common", "LogFormat", "TestSupport", "ToolArguments", "Undo", "flashback", argumentParser]),
         // The programs, with real MySQL and MariaDB servers.
         tests(
             "IntegrationTests",

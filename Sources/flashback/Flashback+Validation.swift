@@ -3,20 +3,23 @@ import BinlogInput
 import ClusterAPI
 import Common
 import MySQLWire
+import Undo
 
 /// Command lines that are refused before anything is read.
 extension Flashback {
     func validate() throws {
-        guard !inputs.isEmpty || target.repairURL != nil else {
+        let engine = try engine()
+        let hasOnlyGTIDFilter = engine.rows.isEmpty && engine.transactions.excluded == nil && !engine.selectsPartOfLog
+        guard !inputs.isEmpty || mode == .repair else {
             throw ValidationError("name a file, a data directory, or - for stdin; or a server with --repair mysql://user@host")
         }
-        if let url = target.repairURL { try validateRepair(at: url) }
+        if mode == .repair, let url = target.url { try validateRepair(engine, at: url) }
         guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
         guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
-        try filter.checkPositions(in: inputs.isEmpty ? [target.repairURL ?? ""] : inputs)
+        try filter.checkPositions(in: inputs.isEmpty ? [target.url ?? ""] : inputs)
         try filter.checkThatGTIDsAreNamed()
         try archive.check(inputs)
-        if target.url != nil {
+        if mode.hasTarget {
             guard !check, outputFile == nil, output == .sql, schema == nil else {
                 throw ValidationError(
                     "--repair, --apply and --verify do not write a file, and know the tables from the server; leave out --check, "
@@ -24,21 +27,18 @@ extension Flashback {
                 )
             }
         }
-        if target.rewind {
-            let transactions = try filter.transactions()
-            guard transactions.included != nil, try filter.rows().isEmpty, try filter.rewrite().isEmpty, transactions.excluded == nil,
-                transactions.since == nil, transactions.until == nil, transactions.serverID == nil, filter.startPosition == 0,
-                filter.stopPosition == nil, notIn == nil
+        if mode.isRewind {
+            guard engine.transactions.included != nil, hasOnlyGTIDFilter, engine.rewrite.isEmpty, notIn == nil
             else { throw ValidationError("--rewind undoes whole transactions; select them with --gtid, and leave out the other filters") }
         }
-        guard oldSchema == nil || schema != nil || target.url != nil else {
+        guard oldSchema == nil || schema != nil || mode.hasTarget else {
             throw ValidationError("--old-schema is compared with the tables of today; add --schema")
         }
         guard oldSchema == nil || oldSchema != schema ?? target.url else {
             throw ValidationError("--old-schema names the tables of today; name a dump or a server from before the tables were altered")
         }
         guard !identity.trustOldSchema || oldSchema != nil else { throw ValidationError("--trust-old-schema is only for --old-schema") }
-        guard !stopOnMissingRow || output == .sql && target.url == nil else {
+        guard !stopOnMissingRow || output == .sql && !mode.hasTarget else {
             throw ValidationError("--stop-on-missing-row is only for sql output; --apply always stops there")
         }
         guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults is not for binlog output") }
@@ -46,25 +46,21 @@ extension Flashback {
             throw ValidationError("--writer-time-zone is not for binlog output; set time_zone in the session that applies it")
         }
         if noPrimaryKey {
-            guard output == .sql, target.url == nil else { throw ValidationError("--no-primary-key is only for sql output") }
-            guard try filter.rows().changes == [.delete] else {
+            guard output == .sql, !mode.hasTarget else { throw ValidationError("--no-primary-key is only for sql output") }
+            guard engine.rows.changes == [.delete] else {
                 throw ValidationError(
                     "--no-primary-key is only for deleted rows, because other changes are undone by the old keys; add --type delete")
             }
         }
-        if target.apply != nil, target.repairURL == nil, !target.dryRun, filter.hasRelativeTimes {
-            let transactions = try filter.transactions()
-            let times = [("--since", transactions.since), ("--until", transactions.until)]
-            let fixed = times.compactMap { option, time in time.map { "\(option) \(Self.absolute($0))" } }
+        if mode == .apply, !target.dryRun, filter.hasRelativeTimes {
+            let fixed = engine.absoluteTimeArguments
             throw ValidationError(
                 "--apply needs absolute times, so that the same command continues after an interruption: write "
                     + "\(fixed.joined(separator: " ")); or use --repair instead of --apply, which lists the changes and asks")
         }
         if let notIn {
             do throws(ClusterError) { _ = try AdminClient.endpoints(parsing: notIn) } catch { throw ValidationError("--not-in: \(error)") }
-            let transactions = try filter.transactions()
-            guard try filter.rows().isEmpty, transactions.included == nil, transactions.excluded == nil, transactions.since == nil,
-                transactions.until == nil, transactions.serverID == nil, filter.startPosition == 0, filter.stopPosition == nil
+            guard hasOnlyGTIDFilter, engine.transactions.included == nil
             else { throw ValidationError("--not-in selects exactly the transactions that the cluster lacks; leave out the other filters") }
         }
         for input in inputs + [schema, oldSchema].compactMap(\.self) where MySQLURL.isURL(input) {
@@ -72,11 +68,11 @@ extension Flashback {
         }
     }
 
-    private func validateRepair(at url: String) throws {
+    private func validateRepair(_ engine: UndoEngine, at url: String) throws {
         // The parser has checked the URL. Its password must not be printed.
         let server = (try? MySQLURL(parsing: url).withoutPassword) ?? "URL"
         guard notIn == nil else { throw ValidationError("--not-in is for a former primary; use --apply or SQL output for it") }
-        guard try selectsTransactions() else {
+        guard engine.selectsTransactions else {
             let tables = filter.table.map { " --table \($0)" }.joined()
             throw ValidationError(
                 "say when the accident happened: flashback --repair \(server)\(tables) --since -15m lists the last 15 minutes and asks; "
@@ -86,16 +82,4 @@ extension Flashback {
             throw ValidationError("--repair cannot ask while it reads the binlog from stdin; name a file, or add --yes")
         }
     }
-
-    /// Whether an option selects transactions, and not only their tables and rows.
-    func selectsTransactions() throws -> Bool {
-        let transactions = try filter.transactions()
-        return !filter.gtid.isEmpty || transactions.since != nil || transactions.until != nil || transactions.serverID != nil
-            || !filter.thread.isEmpty || filter.startPosition > 0 || filter.stopPosition != nil
-    }
-
-    /// A time as the value of an option, in whole seconds.
-    ///
-    /// - Parameter microseconds: Since 1970.
-    static func absolute(_ microseconds: UInt64) -> String { CandidateText.time(microseconds / 1_000_000).replacing(" ", with: "T") + "Z" }
 }

@@ -3,6 +3,7 @@ import BinlogInput
 import Common
 import Terminal
 import ToolArguments
+import Undo
 
 /// The command line of `flashback`. Extensions check it, and do the work.
 @main
@@ -25,7 +26,7 @@ struct Flashback: ParsableCommand {
     var inputs: [String] = []
 
     @Option(help: "Write SQL, which needs the names of columns, or a binlog file, which does not.")
-    var output = Undo.Output.sql
+    var output = UndoEngine.Output.sql
 
     @Option(
         name: [.customShort("o"), .customShort("r"), .customLong("result-file")],
@@ -116,7 +117,7 @@ struct Flashback: ParsableCommand {
     }
 }
 
-extension Undo.Output: ExpressibleByArgument {}
+extension UndoEngine.Output: ExpressibleByArgument {}
 
 /// A number of bytes on the command line: `65536`, `64MiB`, `1GB`.
 struct ByteCount: ExpressibleByArgument, Hashable {

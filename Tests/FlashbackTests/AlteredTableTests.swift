@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// Changes of tables that later statements altered.
 @Suite struct AlteredTableTests {
@@ -53,11 +53,11 @@ import Testing
     /// The statements that undo a script's rows, or the obstacles without their places and their ways on; empty if a binlog undoes
     /// them.
     private static func result(
-        _ script: BinlogScript, schema: String? = nil, output: Undo.Output = .sql, in folder: TemporaryFolder? = nil,
-        change: (inout Undo) throws -> Void = { _ in }
+        _ script: BinlogScript, schema: String? = nil, output: UndoEngine.Output = .sql, in folder: TemporaryFolder? = nil,
+        change: (inout UndoEngine) throws -> Void = { _ in }
     ) throws -> [String] {
         let folder = try folder ?? TemporaryFolder()
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.output = output
         undo.schema = try schema.map { try Self.schema($0) }
         try change(&undo)
@@ -285,7 +285,7 @@ import Testing
     @Test("each refusal names a way on, and the old values of a dropped column are reported as lost")
     func advice() throws {
         func verdict(_ script: BinlogScript, schema: String? = nil) throws -> Verdict {
-            var undo = Undo.rowsOnly
+            var undo = UndoEngine.rowsOnly
             undo.output = .sql
             undo.schema = try schema.map { try Self.schema($0) }
             let folder = try TemporaryFolder()
@@ -300,7 +300,7 @@ import Testing
         for (statement, isFull, advice) in [
             ("ALTER TABLE a MODIFY stock TINYINT FIRST", false, "with --schema"), ("ALTER TABLE a MODIFY stock", true, "--exclude-table"),
         ] {
-            let undo = Undo.rowsOnly
+            let undo = UndoEngine.rowsOnly
             let folder = try TemporaryFolder()
             let blockers = try undo.examine([folder.write(Self.script(.delete, [statement], isFull: isFull).bytes)]).verdict.blockers
             #expect(blockers.count == 1 && blockers[0].reason.hasSuffix(advice), "\(blockers)")
@@ -334,8 +334,8 @@ import Testing
             ])
     }
 
-    @Test("NULL is not stored in a column that no longer accepts it", arguments: Undo.Output.allCases)
-    func nulls(output: Undo.Output) throws {
+    @Test("NULL is not stored in a column that no longer accepts it", arguments: UndoEngine.Output.allCases)
+    func nulls(output: UndoEngine.Output) throws {
         let statement = "ALTER TABLE a MODIFY v TINYINT NOT NULL"
         for (nulls, row, reasons) in [
             (
@@ -374,11 +374,11 @@ import Testing
         let statement = "ALTER TABLE a DROP COLUMN old"
         let script = Self.script(.update(1), [statement], isFull: false)
         let folder = try TemporaryFolder()
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.output = .sql
         undo.schema = try Self.schema(Self.definition)
         let path = try folder.write(script.bytes)
-        for output in Undo.Output.allCases {
+        for output in UndoEngine.Output.allCases {
             undo.output = output
             let verdict = try undo.examine([path]).verdict
             #expect(verdict.outcome == .undecidable && verdict.blockers.count == 1)
@@ -413,8 +413,8 @@ import Testing
     func untoldLists() throws {
         let script = Self.script(.update(3), [])
         #expect(try Self.result(script) == ["UPDATE `shop`.`a` SET `state`='done' WHERE `id`<=>1 LIMIT 1;"])
-        func warnings(_ output: Undo.Output, schema: String? = nil) throws -> [String] {
-            var undo = Undo(output: output)
+        func warnings(_ output: UndoEngine.Output, schema: String? = nil) throws -> [String] {
+            var undo = UndoEngine(output: output)
             undo.schema = try schema.map { try Self.schema($0) }
             let folder = try TemporaryFolder()
             return try undo.examine([folder.write(script.bytes)]).verdict.warnings
@@ -511,7 +511,7 @@ import Testing
     func warnings() throws {
         func warnings(_ statements: [String]) throws -> [String] {
             let folder = try TemporaryFolder()
-            let warnings = try Undo.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
+            let warnings = try UndoEngine.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
             return warnings.filter { !$0.hasPrefix("a binlog holds the values of ENUM and SET columns as numbers") }
         }
         #expect(try warnings(["ALTER TABLE b DROP COLUMN price", "DROP TABLE c", "CREATE TABLE d (id INT)", "TRUNCATE TABLE b"]) == [])

@@ -5,22 +5,23 @@ import TestSupport
 import Testing
 import ToolArguments
 
+@testable import Undo
 @testable import flashback
 
 /// The list of `--repair`, the answers to it, and the command that it prints.
 @Suite struct CandidateTests {
     /// Transactions in the order of the log.
     private struct Log {
-        var transactions: [TransactionSummary] = []
+        var transactions: [Candidate] = []
 
         mutating func update(_ column: String, to value: String? = nil, rows: UInt64 = 1, thread: UInt64?) {
-            let kind = TransactionSummary.Kind(table: TableName(database: "shop", table: "items"), statement: "UPDATE", columns: [column])
+            let kind = Candidate.Kind(table: TableName(database: "shop", table: "items"), statement: "UPDATE", columns: [column])
             let gtid = MariaDBGTID(domain: 0, server: 1, sequence: UInt64(transactions.count + 1))
             transactions.append(
-                TransactionSummary(mariaDBGTID: gtid, thread: thread, changes: [.init(kind: kind, rowCount: rows, values: [value])]))
+                Candidate(mariaDBGTID: gtid, thread: thread, changes: [.init(kind: kind, rowCount: rows, values: [value])]))
         }
 
-        func walk(_ take: @escaping (TransactionSummary) -> Void) {
+        func walk(_ take: @escaping (Candidate) -> Void) {
             for (number, var transaction) in transactions.reversed().enumerated() {
                 transaction.number = number
                 take(transaction)
@@ -54,12 +55,12 @@ import ToolArguments
     func mixed() throws {
         var log = Log()
         for _ in 0..<20 { log.update("price", thread: 88) }
-        #expect(try CandidateText.doubts(Candidates(blocked: [], log.walk)).isEmpty)
+        #expect(try CandidateText.warnings(Candidates(blocked: [], log.walk)).isEmpty)
         log.transactions[19].threadScope.serverID = 2
         #expect(try log.list() == ["1 00:00:00 several 20 UPDATE shop.items: price (20 transactions of 1 row)"])
         #expect(try Candidates(blocked: [], log.walk).total.mayHaveSeveralThreads)
         for _ in 0..<20 { log.update("stock", thread: nil) }
-        #expect(try CandidateText.doubts(Candidates(blocked: [], log.walk)).joined().contains("may mix the accident"))
+        #expect(try CandidateText.warnings(Candidates(blocked: [], log.walk)).joined().contains("may mix the accident"))
     }
 
     @Test("a script on one thread is one line, and choosing it takes all of its transactions and no others")
@@ -96,10 +97,10 @@ import ToolArguments
         script.gtid()
         script.query("DROP TABLE other")
         let folder = try TemporaryFolder()
-        let undo = Undo(output: .binlog)
+        let undo = UndoEngine(output: .binlog)
         let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
-        var found: [TransactionSummary] = []
-        try undo.walk(plan, SummaryOutput { found.append($0) })
+        var found: [Candidate] = []
+        try undo.walk(plan, CandidateOutput { found.append($0) })
         try #require(found.count == 1)
         #expect(
             found[0].position == start && found[0].rowCount == 2 && found[0].thread != nil && found[0].gtidText?.hasSuffix(":1") == true)
@@ -116,7 +117,7 @@ import ToolArguments
         script.gtid()
         script.query(statement)
         let folder = try TemporaryFolder()
-        let verdict = try Undo(output: .binlog).examine([folder.write(script.bytes)]).verdict
+        let verdict = try UndoEngine(output: .binlog).examine([folder.write(script.bytes)]).verdict
         #expect(verdict.outcome == .irreversible)
         #expect(RepairText.statements(verdict).isEmpty != isAdvised)
         #expect(RepairText.refusal(verdict).contains("kingbus-ctl restore") == isAdvised)
@@ -132,7 +133,7 @@ import ToolArguments
 
     @Test("the command to continue has the user's options, GTIDs instead of times, and no password")
     func command() throws {
-        var command = RepeatedCommand([
+        var command = RepairCommandLine([
             "--repair", "mysql://admin:secret@db1:3307", "--since", "-15m", "--until=-1m", "--where", "a='b'", "--dry-run", "--key-file",
             "k",
         ])
@@ -141,7 +142,7 @@ import ToolArguments
 
         let folder = try TemporaryFolder()
         let set = (1...100).map { "0-1-\(2 * $0)" }.joined(separator: ",")
-        let value = try RepeatedCommand.value(ofGTIDs: set, temporaryFolder: folder.path)
+        let value = try RepairCommandLine.value(ofGTIDs: set, temporaryFolder: folder.path)
         #expect(try String(contentsOfFile: String(value.dropFirst()), encoding: .utf8) == set + "\n")
     }
 
@@ -164,7 +165,7 @@ import ToolArguments
     func applyAsRepair() throws {
         let target = try Flashback.parse(["--apply", "mysql://a@db1", "--on-conflict", "skip", "--since", "-1m", "--part-rows", "all"])
             .target
-        #expect(target.repairURL == "mysql://a@db1" && target.isConfirmed && target.partRows?.count == nil)
+        #expect(target.mode == .repair && target.url == "mysql://a@db1" && target.isConfirmed && target.partRows?.count == nil)
     }
 
     @Test("--help fits on a screen and a half and names real options; no example of --help-all is broken")

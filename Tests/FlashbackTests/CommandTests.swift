@@ -1,6 +1,7 @@
 import ArgumentParser
 import Testing
 
+@testable import Undo
 @testable import flashback
 
 /// Command lines that are refused before anything is read.

@@ -5,7 +5,7 @@ import LogFormat
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// A node's log as an input: everything that is committed counts, and nothing else.
 @Suite struct DataDirectoryTests {
@@ -32,7 +32,7 @@ import Testing
     }
 
     private func verdict(mustBeTail: Bool = false, of numbers: String? = nil) throws -> Verdict {
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.mustBeTail = mustBeTail
         undo.transactions.included = try numbers.map { try GTIDSet(parsing: "00000000-0000-0001-0000-000000000002:\($0)") }
         return try undo.examine([directory.path]).verdict
@@ -55,7 +55,7 @@ import Testing
         let events = Array(BinlogScript.oneInsert.bytes.dropFirst(BinlogMagic.plain.count))
         let killed = try SampleDirectory { try $0.append(.events, events) }
         try killed.write(commit: 1)
-        let verdict = try Undo(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
+        let verdict = try UndoEngine(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
         #expect(verdict.transactionCount == 0)
         #expect(verdict.warnings.count { $0.contains("the events after entry 1 are left out") } == 1)
     }
@@ -64,7 +64,7 @@ import Testing
     func noOmission() throws {
         let killed = try SampleDirectory()
         try killed.write()
-        let warnings = try killed.segments.map { try Undo(output: .binlog).examine([$0]).verdict.warnings }
+        let warnings = try killed.segments.map { try UndoEngine(output: .binlog).examine([$0]).verdict.warnings }
         #expect(warnings.map { $0.contains { $0.contains("are left out") } } == [false, true])
     }
 

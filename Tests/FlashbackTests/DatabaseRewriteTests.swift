@@ -3,12 +3,12 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// `--rewrite-db`.
 @Suite struct DatabaseRewriteTests {
-    private static func undo(_ output: Undo.Output, _ rules: String...) throws -> Undo {
-        var undo = Undo(output: output)
+    private static func undo(_ output: UndoEngine.Output, _ rules: String...) throws -> UndoEngine {
+        var undo = UndoEngine(output: output)
         undo.rewrite = try DatabaseRewrite(parsing: rules)
         return undo
     }

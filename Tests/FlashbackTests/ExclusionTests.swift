@@ -4,12 +4,12 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// `--exclude-table` and `--exclude-database`.
 @Suite struct ExclusionTests {
-    private static func undo(_ arguments: String...) throws -> Undo {
-        var undo = Undo(output: .binlog)
+    private static func undo(_ arguments: String...) throws -> UndoEngine {
+        var undo = UndoEngine(output: .binlog)
         undo.rows = try FilterOptions.parse(arguments).rows()
         return undo
     }
@@ -40,7 +40,7 @@ import Testing
             ["--exclude-table", "A"], ["--exclude-table", "Shop.a*"], ["--exclude-table", "b, a"], ["--exclude-database", "SHOP"],
         ])
     func misspelt(arguments: [String]) throws {
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows = try FilterOptions.parse(arguments).rows()
         let folder = try TemporaryFolder()
         let path = try folder.write(BinlogScript.oneInsert.bytes)
@@ -71,7 +71,7 @@ import Testing
         ])
     func idle(arguments: [String], warning: String) throws {
         let filters = try FilterOptions.parse(arguments)
-        var undo = Undo(output: .binlog, transactions: try filters.transactions(), rows: try filters.rows())
+        var undo = UndoEngine(output: .binlog, transactions: try filters.transactions(), rows: try filters.rows())
         undo.stopPosition = filters.stopPosition
         let folder = try TemporaryFolder()
         let warnings = try undo.examine([folder.write(BinlogScript.oneInsert.bytes)]).verdict.warnings
@@ -92,7 +92,7 @@ import Testing
             CREATE TABLE items (o tinyint, CONSTRAINT fk FOREIGN KEY (o) REFERENCES orders (id));
             """
         func warnings(_ arguments: String...) throws -> [String] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.rows = try FilterOptions.parse(arguments).rows()
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)
             undo.schema = SchemaStore(database, of: "mysql://db", isLive: true, logLine: { _ in })

@@ -3,7 +3,7 @@ import LogFormat
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct FingerprintTableTests {
     private static func key(_ number: UInt64, page: UInt64 = 0) -> Chain { Chain(low: page, high: number) }
@@ -15,15 +15,15 @@ import Testing
         var table = try FingerprintTable(capacity: 1000, in: folder.path(""))
         for number in 1...1000 {
             let (isNew, mention) = try table.update(Self.key(UInt64(number))) { entry in
-                entry.balance = Int32(number)
-                entry.need = -Int32(number)
+                entry.rowDelta = Int32(number)
+                entry.requiredCount = -Int32(number)
                 return entry.mention == 0
             }
             #expect(isNew && mention == UInt64(number))
         }
         for number in 1...1000 {
             let entry = try #require(try table.find(Self.key(UInt64(number))))
-            #expect(entry.mention == UInt64(number) && entry.balance == Int32(number) && entry.need == -Int32(number))
+            #expect(entry.mention == UInt64(number) && entry.rowDelta == Int32(number) && entry.requiredCount == -Int32(number))
         }
         let missing = try table.find(Self.key(1001)) == nil
         let elsewhere = try table.find(Self.key(1, page: 1)) == nil

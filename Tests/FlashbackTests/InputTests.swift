@@ -4,7 +4,7 @@ import Glibc
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// Inputs and their order.
 @Suite struct InputTests {
@@ -21,12 +21,12 @@ import Testing
         return script.bytes
     }
 
-    private static func examine(_ paths: [String], _ undo: Undo = Undo(output: .binlog)) throws -> Verdict {
+    private static func examine(_ paths: [String], _ undo: UndoEngine = UndoEngine(output: .binlog)) throws -> Verdict {
         try undo.examine(paths).verdict
     }
 
     /// Examines the content of a pipe.
-    private static func examine(piped bytes: [UInt8], at path: String, _ undo: Undo) throws -> Verdict {
+    private static func examine(piped bytes: [UInt8], at path: String, _ undo: UndoEngine) throws -> Verdict {
         #expect(mkfifo(path, 0o600) == 0)
         var thread = pthread_t()
         let writer = Unmanaged.passRetained(PipeWriter(path, bytes))
@@ -46,7 +46,7 @@ import Testing
         let folder = try TemporaryFolder()
         let bytes = try Self.anonymous()
         var told: [String] = []
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.temporaryFolder = folder.path("")
         undo.logLine = { told.append($0) }
         let verdict = try Self.examine(piped: bytes, at: folder.path("pipe"), undo)
@@ -65,7 +65,7 @@ import Testing
         script.gtid()
         script.query("ALTER TABLE a DROP COLUMN v")
         let folder = try TemporaryFolder()
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.temporaryFolder = folder.path("")
         let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.a (id tinyint, PRIMARY KEY (id))".utf8))
         undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
@@ -156,7 +156,7 @@ import Testing
 
     @Test("for an input of MariaDB, there is a warning that no UUID can match")
     func mariaDB() throws {
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.transactions.included = try GTIDSet(parsing: "00000000-0000-0001-0000-000000000002:1")
         let verdict = try Self.examine([Corpus.path("rows-mariadb-10.11.000002")], undo)
         #expect(verdict.transactionCount == 0)

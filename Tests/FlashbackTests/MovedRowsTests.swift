@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// Changes of tables whose rows were copied or moved to another table later.
 @Suite struct MovedRowsTests {
@@ -15,7 +15,7 @@ import Testing
     /// - Parameter later: Statements. `rows x` stands for an INSERT into the table `x`.
     /// - Returns: The statements that undo them or the obstacles, and the warnings. Both are without places.
     private static func result(
-        _ later: [String], schema: String? = nil, change: (inout Undo) -> Void = { _ in }
+        _ later: [String], schema: String? = nil, change: (inout UndoEngine) -> Void = { _ in }
     ) throws -> (lines: [String], warnings: [String]) {
         var script = BinlogScript()
         script.begin()
@@ -33,7 +33,7 @@ import Testing
             script.rows(.writeRows, id, columnCount: 2, [[1, 20]])
             script.commit()
         }
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.output = .sql
         if let schema {
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)
@@ -73,7 +73,7 @@ import Testing
 
     @Test("a rewind takes the rows of a shadow table back, too")
     func rewind() throws {
-        let lines = try Self.result(Array(Self.ghost.prefix(2))) { $0.rewinds = true }.lines
+        let lines = try Self.result(Array(Self.ghost.prefix(2))) { $0.mode = .rewind(.selectedTransactions) }.lines
         #expect(lines == ["DELETE FROM `shop`.`_a_gho` WHERE `id`<=>1 LIMIT 1;", Self.undone])
     }
 
@@ -114,7 +114,7 @@ import Testing
         for exchange in ["ALTER TABLE a EXCHANGE PARTITION p WITH TABLE x", "ALTER TABLE x EXCHANGE PARTITION p WITH TABLE a"] {
             let lines = try Self.result([exchange, dropping]).lines
             #expect(lines.count == 1 && lines[0].hasPrefix("the changed rows of `shop`.`a` may be in another table now: \(exchange)"))
-            #expect(try Self.result([exchange]) { $0.findsRows = true }.lines == [Self.undone])
+            #expect(try Self.result([exchange]) { $0.mode = .apply }.lines == [Self.undone])
         }
         #expect(try Self.result(["TRUNCATE a", dropping]).lines == ["`shop`.`a` was emptied after the change: TRUNCATE a"])
     }
@@ -141,7 +141,7 @@ import Testing
         script.gtid()
         script.query("RENAME TABLE a TO b")
         let text = "USE shop; CREATE TABLE b (id tinyint); CREATE TABLE c (p tinyint REFERENCES \(parent) (id) ON DELETE CASCADE)"
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.output = .sql
         let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(text.utf8)), knowsForeignKeys: true)
         undo.schema = SchemaStore(database, of: "today", isLive: false, logLine: { _ in })

@@ -4,12 +4,13 @@ import Common
 import TestSupport
 import Testing
 
+@testable import Undo
 @testable import flashback
 
 /// `--no-primary-key`.
 @Suite struct NewKeyTests {
-    private static func undo(_ schema: String? = nil) throws -> Undo {
-        var undo = Undo(output: .sql)
+    private static func undo(_ schema: String? = nil) throws -> UndoEngine {
+        var undo = UndoEngine(output: .sql)
         undo.givesNewKeys = true
         undo.rows.changes = [.delete]
         undo.schema = try schema.map { text in

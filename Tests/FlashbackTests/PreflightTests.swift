@@ -4,13 +4,13 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct PreflightTests {
     private static let gtid = "00000000-0000-0001-0000-000000000002:"
 
     /// The obstacles, as `<number of the transaction>: <reason>`.
-    private static func blockers(_ script: BinlogScript, _ undo: Undo = Undo(output: .binlog)) throws -> [String] {
+    private static func blockers(_ script: BinlogScript, _ undo: UndoEngine = UndoEngine(output: .binlog)) throws -> [String] {
         let folder = try TemporaryFolder()
         let path = try folder.write(script.bytes)
         return try undo.examine([path]).verdict.blockers.map { "\(($0.gtid ?? "").replacing(gtid, with: "")): \($0.reason)" }
@@ -28,14 +28,14 @@ import Testing
         script.query("ALTER TABLE a ADD b INT")
         let folder = try TemporaryFolder()
         let path = try folder.write(script.bytes)
-        let verdict = try Undo(output: .binlog).examine([path]).verdict
+        let verdict = try UndoEngine(output: .binlog).examine([path]).verdict
         #expect(
             verdict.blockers == [
                 Verdict.Blocker(gtid: Self.gtid + "2", file: path, position: position, reason: "DDL: ALTER TABLE a ADD b INT")
             ])
         #expect(verdict.outcome == .irreversible)
         #expect(verdict.transactionCount == 1)
-        #expect(throws: Refused.self) { try Undo(output: .binlog).undo([path], to: folder.path("undo")) }
+        #expect(throws: Refused.self) { try UndoEngine(output: .binlog).undo([path], to: folder.path("undo")) }
         #expect(try folder.names == ["binlog.000001"])
     }
 
@@ -72,7 +72,7 @@ import Testing
         var script = BinlogScript.oneInsert
         script.gtid()
         script.query(text)
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows = RowFilter(tables: [TablePattern("shop.a")])
         #expect(try Self.blockers(script, undo).isEmpty == isPassed)
         undo.rows = RowFilter(tables: [TablePattern("shop.a*")])
@@ -93,7 +93,7 @@ import Testing
         let path = try folder.write(script.bytes)
         let end = UInt64(script.bytes.count)
         for (start, stop, count) in [(0, nil, 2), (4, nil, 2), (second, nil, 1), (end, nil, 0), (0, second, 1), (second, second + 1, 1)] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.startPosition = start
             undo.stopPosition = stop
             #expect(try undo.examine([path]).verdict.transactionCount == count, "\(start) to \(stop ?? 0)")
@@ -102,7 +102,7 @@ import Testing
             (second + 1, "is inside the event that ends here"), (begin, "is inside the transaction that begins here; use \(second) "),
             (end + 1, "the file ends before --start-position"),
         ] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.startPosition = start
             #expect { try undo.examine([path]) } throws: { ($0 as? ToolError)?.code == .usage && "\($0)".contains(reason) }
         }
@@ -118,7 +118,7 @@ import Testing
         script.table(1, "a")
         script.rows(.writeRows, 1, [[2]])
         script.commit()
-        let told = try Self.blockers(script, Undo(output: .sql))
+        let told = try Self.blockers(script, UndoEngine(output: .sql))
         #expect(told.count == 1 && told[0].hasPrefix("2: the binlog does not name the columns of `shop`.`a`"))
     }
 
@@ -137,7 +137,7 @@ import Testing
     func twice() throws {
         let folder = try TemporaryFolder()
         let path = try folder.write(BinlogScript.oneInsert.bytes)
-        #expect { try Undo(output: .binlog).examine([path, path]) } throws: {
+        #expect { try UndoEngine(output: .binlog).examine([path, path]) } throws: {
             ($0 as? ToolError)?.code == .failure && "\($0)".contains("is there twice")
         }
     }
@@ -151,14 +151,14 @@ import Testing
         script.commit()
         let folder = try TemporaryFolder()
         let path = try folder.write(script.bytes)
-        #expect { try Undo(output: .binlog).examine([path]) } throws: { ($0 as? ToolError)?.code == .damaged }
+        #expect { try UndoEngine(output: .binlog).examine([path]) } throws: { ($0 as? ToolError)?.code == .damaged }
     }
 
     @Test("the output never replaces an input")
     func ontoInput() throws {
         let folder = try TemporaryFolder()
         let path = try folder.write(BinlogScript.oneInsert.bytes)
-        let undo = Undo(output: .binlog)
+        let undo = UndoEngine(output: .binlog)
         #expect { try undo.write(undo.examine([path]).plan, to: path) } throws: { "\($0)".contains("it is an input") }
         #expect(try folder.names == ["binlog.000001"])
     }
@@ -209,11 +209,11 @@ import Testing
         #expect(try Self.blockers(script) == ["1: the file ends inside the transaction, which may not have been committed"])
         let folder = try TemporaryFolder()
         let path = try folder.write(Array(script.bytes.dropLast()))
-        #expect { try Undo(output: .binlog).examine([path]) } throws: { ($0 as? ToolError)?.code == .damaged }
+        #expect { try UndoEngine(output: .binlog).examine([path]) } throws: { ($0 as? ToolError)?.code == .damaged }
         var flipped = script.bytes
         flipped[flipped.count - 6] ^= 1
         let other = try folder.write(flipped, "flipped")
-        #expect { try Undo(output: .binlog).examine([other]) } throws: { ($0 as? ToolError)?.code == .damaged }
+        #expect { try UndoEngine(output: .binlog).examine([other]) } throws: { ($0 as? ToolError)?.code == .damaged }
     }
 
     @Test("a transaction that the next one cut short was never committed, and is left out")
@@ -233,7 +233,7 @@ import Testing
         script.commit()
         for blockBytes in [1, BlockList.defaultBlockBytes] {
             let folder = try TemporaryFolder()
-            let undo = Undo(output: .binlog, blockBytes: blockBytes)
+            let undo = UndoEngine(output: .binlog, blockBytes: blockBytes)
             let path = try folder.write(script.bytes)
             let verdict = try undo.examine([path]).verdict
             #expect(verdict.transactionCount == 2)
@@ -270,7 +270,7 @@ import Testing
         script.commit()
         let folder = try TemporaryFolder()
         let path = try folder.write(script.bytes)
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         #expect(try undo.examine([path]).verdict.blockers.map(\.reason) == ["DDL: ALTER TABLE a ADD b INT…"])
         undo.transactions.included = try GTIDSet(parsing: Self.gtid + "2")
         #expect(try undo.examine([path]).verdict.outcome == .reversible)
@@ -290,10 +290,10 @@ import Testing
         script.rows(.deleteRows, 2, [[1]])
         script.commit()
         #expect(try Self.blockers(script).count == 2)
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.transactions.included = try GTIDSet(parsing: Self.gtid + "3")
         #expect(try Self.blockers(script, undo).isEmpty)
-        undo = Undo(output: .binlog)
+        undo = UndoEngine(output: .binlog)
         undo.rows.tables = [TablePattern("b")]
         #expect(try Self.blockers(script, undo).isEmpty)
         undo.rows.changes = [.delete]
@@ -315,7 +315,7 @@ import Testing
             script.commit()
         }
         func warnings(_ set: String) throws -> [Substring] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.transactions.included = try GTIDSet(parsing: Self.gtid + set)
             return try Self.warnings(script, undo).filter { !$0.contains("ON DELETE CASCADE") }.map { $0.prefix { $0 != "(" } }
         }
@@ -325,7 +325,7 @@ import Testing
         #expect(try warnings("2") == [])
         #expect(try warnings("3-4") == [])
         #expect(try warnings("1:3") == [])
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows.changes = [.delete]
         script = BinlogScript()
         script.begin()
@@ -345,7 +345,7 @@ import Testing
         script.table(1, "a")
         script.rows(.writeRows, 1, [[1]])
         script.commit()
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.transactions.included = try GTIDSet(parsing: Self.gtid + "2")
         func add(_ texts: [String]) throws -> [String] {
             for text in texts {
@@ -376,28 +376,28 @@ import Testing
         var script = BinlogScript.oneInsert
         script.gtid()
         script.query(text)
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.transactions.included = try GTIDSet(parsing: Self.gtid + "1")
         #expect(try Self.warnings(script, undo).contains { $0.hasPrefix("statements are kept") } == isNamed)
     }
 
     @Test("there is also a warning for a kept change in a compressed transaction")
     func keptPayload() throws {
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         // It changes shop.t, and so does the next transaction, which is compressed and kept.
         undo.transactions.included = try GTIDSet(parsing: "d3cbdedb-e555-11f1-a893-02fc00000001:11")
         let warnings = try undo.examine([Corpus.path("mysql-9.7.4-shapes.000001")]).verdict.warnings
         #expect(warnings.contains { $0.hasPrefix("changes of `shop`.`t` are kept") && $0.contains("02fc00000001:13)") })
     }
 
-    private static func warnings(_ script: BinlogScript, _ undo: Undo) throws -> [String] {
+    private static func warnings(_ script: BinlogScript, _ undo: UndoEngine) throws -> [String] {
         let folder = try TemporaryFolder()
         return try undo.examine([try folder.write(script.bytes)]).verdict.warnings
     }
 
     @Test("temporal columns of MariaDB with an unknown length leave the result open")
     func undecidable() throws {
-        let verdict = try Undo.rowsOnly.examine([Corpus.path("rows-mariadb-10.11.000002")]).verdict
+        let verdict = try UndoEngine.rowsOnly.examine([Corpus.path("rows-mariadb-10.11.000002")]).verdict
         #expect(verdict.outcome == .undecidable)
         #expect(verdict.blockers.map(\.position) == [4430])
     }
@@ -414,13 +414,13 @@ import Testing
         script.rows(.writeRows, 1, columnCount: 8, [[1, 1, 9, 1, 1, 1, 0, 0]])
         script.commit()
         let folder = try TemporaryFolder()
-        let verdict = try Undo(output: .binlog).examine([try folder.write(script.bytes)]).verdict
+        let verdict = try UndoEngine(output: .binlog).examine([try folder.write(script.bytes)]).verdict
         #expect(verdict.outcome == .reversible && verdict.rowEventCount == 0)
     }
 
     @Test("an encrypted file is not read, and the message says so")
     func encrypted() throws {
-        #expect { try Undo(output: .binlog).examine([Corpus.path("mariadb-10.11.19-encrypted.000001")]) } throws: {
+        #expect { try UndoEngine(output: .binlog).examine([Corpus.path("mariadb-10.11.19-encrypted.000001")]) } throws: {
             ($0 as? ToolError)?.reason.contains("encrypted") == true
         }
     }

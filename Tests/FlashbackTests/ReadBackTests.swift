@@ -2,7 +2,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct ReadBackTests {
     private typealias Column = RowScript.Column

@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct RoundTripTests {
     @Test("each transaction, statement and row is undone, from the last to the first", arguments: Corpus.files)
@@ -21,7 +21,7 @@ import Testing
     func twice(file: Corpus.File) throws {
         let folder = try TemporaryFolder()
         try Self.undo(file, in: folder, to: "undo")
-        try Undo(output: .binlog).undo([folder.path("undo")], to: folder.path("redo"))
+        try UndoEngine(output: .binlog).undo([folder.path("undo")], to: folder.path("redo"))
         let original = try RowChanges.read(file.path(folder), excluding: file.excluded).transactions
         #expect(try RowChanges.read(folder.path("redo")).transactions == original)
     }
@@ -77,7 +77,7 @@ import Testing
     func several() throws {
         let folder = try TemporaryFolder()
         let files = Corpus.files.filter { ["mysql-5.7-form-gtid.000002", "mysql-5.7-form-gtid.000003"].contains($0.name) }
-        try Undo.rowsOnly.undo(files.map { try $0.path(folder) }, to: folder.path("undo"))
+        try UndoEngine.rowsOnly.undo(files.map { try $0.path(folder) }, to: folder.path("undo"))
         let original = try files.flatMap { try RowChanges.read($0.path(folder)).transactions }
         let undone = try RowChanges.read(folder.path("undo")).transactions
         #expect(undone == original.reversed().map { $0.reversed().map { $0.reversed().map(\.reversed) } })
@@ -88,7 +88,7 @@ import Testing
         _ file: Corpus.File, in folder: TemporaryFolder, blockBytes: Int = BlockList.defaultBlockBytes, maxMemory: Int = 1 << 20,
         to name: String
     ) throws {
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.blockBytes = blockBytes
         undo.maxMemory = maxMemory
         undo.transactions.excluded = try file.excluded

@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// Earlier runs of `--apply` in the binlog of the server on which they undid changes.
 @Suite struct RunTests {
@@ -47,15 +47,15 @@ import Testing
         _ script: BinlogScript, _ runs: [String: RunProgress.State] = [:], gtids: String? = nil
     ) throws -> (run: String, transactions: UInt64, laterChange: String?) {
         let folder = try TemporaryFolder()
-        var undo = Undo()
+        var undo = UndoEngine()
         undo.runs = runs
         undo.transactions.included = try gtids.map { try GTIDSet(parsing: $0) }
         let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
         guard verdict.outcome == .reversible else { throw Refused(verdict: verdict) }
         #expect(plan.laterChange != nil || !verdict.warnings.contains { $0.contains("changes of `shop`.`a` are kept") })
-        let survey = try undo.survey(plan)
-        #expect(survey.tables.keys.map(\.table) == ["a"])
-        return (survey.run, survey.transactionCount, plan.laterChange)
+        let summary = try undo.summary(plan)
+        #expect(summary.tables.keys.map(\.table) == ["a"])
+        return (summary.run, summary.transactionCount, plan.laterChange)
     }
 
     @Test("the same command continues an interrupted run although the binlog has grown, and reports later changes")
@@ -104,11 +104,11 @@ import Testing
         /// The reasons why changes cannot be undone, and the tables with changes to undo.
         func examine(_ runs: [String: RunProgress.State] = [:]) throws -> (reasons: [String], tables: [String]) {
             let folder = try TemporaryFolder()
-            var undo = Undo()
+            var undo = UndoEngine()
             undo.schema = SchemaStore(schema, of: "mysql://db", isLive: true, logLine: { _ in })
             undo.runs = runs
             let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
-            return (verdict.blockers.map(\.reason), try undo.survey(plan).tables.keys.map(\.table))
+            return (verdict.blockers.map(\.reason), try undo.summary(plan).tables.keys.map(\.table))
         }
         let finished = [run: RunProgress.State(transactions: 2, undone: 2)]
         #expect(try examine().reasons.count == 3)

@@ -3,13 +3,13 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct SQLOutputTests {
     /// The statements between the beginning and the end of the output.
     private static func statements(_ script: BinlogScript, blockBytes: Int = BlockList.defaultBlockBytes) throws -> [String] {
         let folder = try TemporaryFolder()
-        let undo = Undo(output: .sql, blockBytes: blockBytes)
+        let undo = UndoEngine(output: .sql, blockBytes: blockBytes)
         let lines = String(decoding: try folder.undo(script, undo), as: UTF8.self).split(separator: "\n").map { String($0) }
         #expect(lines.first?.hasPrefix("# SQL by flashback") == true)
         #expect(lines.last?.hasPrefix("SET @@SESSION.character_set_client=@kingbus_character_set_client") == true)
@@ -23,7 +23,7 @@ import Testing
         script.begin()
         script.commit()
         let folder = try TemporaryFolder()
-        let text = String(decoding: try folder.undo(script, Undo(output: .sql)), as: UTF8.self)
+        let text = String(decoding: try folder.undo(script, UndoEngine(output: .sql)), as: UTF8.self)
         #expect(
             text.matches(of: #/\/\*M!100201 ,([^*]*)\*\/;/#).map { String($0.output.1) } == [
                 "@kingbus_check_constraint_checks=@@SESSION.check_constraint_checks", "@@SESSION.check_constraint_checks=0",
@@ -126,7 +126,7 @@ import Testing
         script.rows(.writeRows, 1, columnCount: 2, images)
         script.commit()
         let folder = try TemporaryFolder()
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.output = .sql
         undo.schema = try definition.map { definition in
             let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.t (\(definition))".utf8))
@@ -181,7 +181,7 @@ import Testing
         script.rows(.writeRows, 2, [[1]])
         script.commit()
         let folder = try TemporaryFolder()
-        let verdict = try Undo(output: .sql).examine([folder.write(script.bytes)]).verdict
+        let verdict = try UndoEngine(output: .sql).examine([folder.write(script.bytes)]).verdict
         #expect(verdict.outcome == .undecidable)
         #expect(verdict.blockers.count == 1)
     }

@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct SchemaTests {
     /// A schema with all tables, or with some of them if it is a file.
@@ -17,22 +17,22 @@ import Testing
     }
 
     private static func verdict(
-        _ script: BinlogScript, _ schema: String?, output: Undo.Output = .sql, change: (inout Undo) throws -> Void = { _ in }
+        _ script: BinlogScript, _ schema: String?, output: UndoEngine.Output = .sql, change: (inout UndoEngine) throws -> Void = { _ in }
     ) throws -> Verdict {
         let folder = try TemporaryFolder()
-        var undo = Undo(output: output)
+        var undo = UndoEngine(output: output)
         undo.schema = try schema.map { try store($0) }
         try change(&undo)
         return try undo.examine([folder.write(script.bytes)]).verdict
     }
 
     private static func reasons(
-        _ script: BinlogScript, _ schema: String?, output: Undo.Output = .sql, change: (inout Undo) throws -> Void = { _ in }
+        _ script: BinlogScript, _ schema: String?, output: UndoEngine.Output = .sql, change: (inout UndoEngine) throws -> Void = { _ in }
     ) throws -> [String] { try verdict(script, schema, output: output, change: change).blockers.map(\.reason) }
 
     private static func sql(_ script: BinlogScript, _ schema: String) throws -> [String] {
         let folder = try TemporaryFolder()
-        var undo = Undo(output: .sql)
+        var undo = UndoEngine(output: .sql)
         undo.schema = try store(schema)
         let lines = String(decoding: try folder.undo(script, undo), as: UTF8.self).split(separator: "\n").map { String($0) }
         return lines.filter { ["INSERT", "UPDATE", "DELETE"].contains($0.prefix(6)) }
@@ -108,7 +108,7 @@ import Testing
         named.table(1, "a", names: ["id"])
         named.rows(.writeRows, 1, [[1]])
         named.commit()
-        let head = String(decoding: try folder.undo(named, Undo(output: .sql)), as: UTF8.self).prefix { $0 != ";" }
+        let head = String(decoding: try folder.undo(named, UndoEngine(output: .sql)), as: UTF8.self).prefix { $0 != ";" }
         #expect(
             head.contains("# It is not known whether tables have triggers")
                 && head.contains("# With --schema, all of this is known for `shop`.`a`.\n"))
@@ -131,7 +131,7 @@ import Testing
     @Test("changes by foreign keys are an obstacle if they are not in the binlog", arguments: ["8.4.9", "10.11.19-MariaDB-log"])
     func cascades(version: String) throws {
         let delete = Self.parents(version, images: [[1, 2]], type: .deleteRows)
-        for output in Undo.Output.allCases {
+        for output in UndoEngine.Output.allCases {
             let verdict = try Self.verdict(delete, Self.cascading, output: output)
             #expect(verdict.outcome == .irreversible)
             #expect(verdict.blockers.map(\.gtid) == ["00000000-0000-0001-0000-000000000002:1"])

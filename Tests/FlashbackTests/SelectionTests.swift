@@ -4,12 +4,13 @@ import Common
 import TestSupport
 import Testing
 
+@testable import Undo
 @testable import flashback
 
 /// `--thread`, `--changed`, schema files of another time, and the statements and times of binlog output.
 @Suite struct SelectionTests {
-    private static func undo(_ arguments: String...) throws -> Undo {
-        Undo(output: .binlog, rows: try FilterOptions.parse(arguments).rows())
+    private static func undo(_ arguments: String...) throws -> UndoEngine {
+        UndoEngine(output: .binlog, rows: try FilterOptions.parse(arguments).rows())
     }
 
     @Test("only the transactions of --thread are undone, also XA transactions", arguments: [false, true])
@@ -102,7 +103,7 @@ import Testing
         func store(_ text: String) throws -> SchemaStore {
             try SchemaStore(folder.write(text, to: "schema.sql"), passwordFile: nil, tool: "flashback") { _ in }
         }
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.output = .sql
         undo.schema = try store(schema)
         undo.schema?.former = try old.map(store)

@@ -4,6 +4,7 @@ import Common
 import TestSupport
 import Testing
 
+@testable import Undo
 @testable import flashback
 
 /// `--server-id`.
@@ -20,7 +21,7 @@ import Testing
         }
         let folder = try TemporaryFolder()
         for (server, warningCount) in [(7, 1), (8, 0)] as [(UInt32, Int)] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.transactions.serverID = server
             #expect(try ReadEvent.shape(folder.undo(script, undo)) == ["begin", "map \(server)", "delete \(server) end", "commit"])
             let warnings = try undo.examine([folder.write(script.bytes)]).verdict.warnings

@@ -4,7 +4,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// Statements without row images that name other tables than the selected ones.
 @Suite struct StatementReachTests {
@@ -19,7 +19,7 @@ import Testing
         """
 
     private static func verdict(_ path: String, _ arguments: [String], hasSchema: Bool = false) throws -> Verdict {
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows = try FilterOptions.parse(arguments).rows()
         if hasSchema {
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)

@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct StatementShapeTests {
     @Test("the events of a statement are reversed, after its tables, and the new last event ends it")
@@ -20,7 +20,7 @@ import Testing
         script.commit()
         for blockBytes in [1, 100, BlockList.defaultBlockBytes] {
             let folder = try TemporaryFolder()
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.blockBytes = blockBytes
             let undone = try folder.undo(script, undo)
             #expect(
@@ -110,7 +110,7 @@ import Testing
         script.rows(.writeRows, 2, [[3]])
         script.commit()
         let folder = try TemporaryFolder()
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows.tables = [TablePattern("shop.a")]
         #expect(try ReadEvent.shape(folder.undo(script, undo)) == ["begin", "map 1", "delete 1 end", "commit"])
     }
@@ -129,7 +129,7 @@ import Testing
         }
         let folder = try TemporaryFolder()
         func shape(since: UInt64?, until: UInt64?) throws -> [String] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.transactions = TransactionFilter(since: since.map { $0 * 1_000_000 }, until: until.map { $0 * 1_000_000 })
             return try ReadEvent.shape(folder.undo(script, undo))
         }
@@ -197,7 +197,7 @@ import Testing
         script.rows(.writeRows, 2, [[1]])
         script.commit()
         let folder = try TemporaryFolder()
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.transactions.excluded = try GTIDSet(parsing: "00000000-0000-0001-0000-000000000002:2")
         let rows = try ReadEvent.all(folder.undo(script, undo)).filter { $0.header.rowsType != nil }
         #expect(rows.map(\.rowFlags) == [0x12, 0x11])

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 @testable import Common
-@testable import flashback
+@testable import Undo
 
 @Suite struct TableMigrationTests {
     @Test("a generated column is computed again if it may read one that was redefined")

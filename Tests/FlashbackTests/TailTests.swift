@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// `--not-in`: transactions that a cluster lacks are undone if they are the end of the binlog and no kept change depends on them.
 @Suite struct TailTests {
@@ -19,8 +19,8 @@ import Testing
         verdict.warnings.filter { !$0.contains("is taken for the binlog's last file") }
     }
 
-    private static func undo(held: String, schema: String? = nil) throws -> Undo {
-        var undo = Undo(output: .binlog)
+    private static func undo(held: String, schema: String? = nil) throws -> UndoEngine {
+        var undo = UndoEngine(output: .binlog)
         undo.mustBeTail = true
         undo.transactions.excluded = try GTIDSet(parsing: source + held)
         undo.schema = try schema.map {
@@ -121,7 +121,7 @@ import Testing
                 ])
             #expect(try undo.examine([path, next]).verdict.outcome == .reversible)
             // Without --not-in, the end of the inputs does not matter.
-            #expect(try Undo(output: .binlog).examine([path]).verdict.warnings.isEmpty)
+            #expect(try UndoEngine(output: .binlog).examine([path]).verdict.warnings.isEmpty)
         }
     }
 

@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// `--since` and `--until` with the time index of a data directory.
 @Suite struct TimeSkippingTests {
@@ -16,7 +16,7 @@ import Testing
         var events: [[UInt8]]?
     }
 
-    private func result(_ log: UnorderedLog, _ filter: TransactionFilter, _ undo: Undo) throws -> Result {
+    private func result(_ log: UnorderedLog, _ filter: TransactionFilter, _ undo: UndoEngine) throws -> Result {
         var undo = undo
         undo.transactions = filter
         let (plan, verdict) = try undo.examine([log.directory.path])
@@ -40,7 +40,7 @@ import Testing
         let log = try UnorderedLog(seed: seed)
         let times = log.times(5) + [log.transactions[log.transactions.count - 3].time]
         let filters = times.flatMap { [TransactionFilter(since: $0), TransactionFilter(since: $0, until: $0 + 3_000_000)] }
-        let undo = seed == 1 ? Undo(output: .sql) : seed == 2 ? Undo(output: .binlog) : Undo.rowsOnly
+        let undo = seed == 1 ? UndoEngine(output: .sql) : seed == 2 ? UndoEngine(output: .binlog) : UndoEngine.rowsOnly
         let expected = try filters.map { try result(log, $0, undo) }
         #expect(expected.contains { $0.transactionCount > 0 } && (seed == 1 || expected.contains { $0.events != nil }))
         for state in [UnorderedLog.Indexes.sound, .damaged, .foreign] {

@@ -3,7 +3,7 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 @Suite struct WarningTests {
     /// Counts something in the SQL that undoes each row.
@@ -41,7 +41,7 @@ import Testing
         script.commit()
         let folder = try TemporaryFolder()
         let counts = CountingOutput.Counts()
-        let undo = Undo()
+        let undo = UndoEngine()
         let plan = try undo.examine([folder.write(script.bytes)]).plan
         try undo.walk(
             plan,

@@ -3,12 +3,12 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// `--where`: only matching rows are undone.
 @Suite struct WhereTests {
-    private static func undo(_ conditions: String..., output: Undo.Output = .binlog) throws -> Undo {
-        var undo = Undo(output: output)
+    private static func undo(_ conditions: String..., output: UndoEngine.Output = .binlog) throws -> UndoEngine {
+        var undo = UndoEngine(output: output)
         undo.rows.conditions = try conditions.map { try RowCondition(parsing: $0) }
         return undo
     }

@@ -3,14 +3,14 @@ import Common
 import TestSupport
 import Testing
 
-@testable import flashback
+@testable import Undo
 
 /// XA transactions. They are undone if they were committed, in one phase or by a later XA COMMIT.
 @Suite struct XATests {
     private static let source = "00000000-0000-0001-0000-000000000002:"
 
     /// The rows that are deleted again, in this order.
-    private static func undone(_ scripts: [BinlogScript], _ undo: Undo = Undo(output: .binlog)) throws -> [String] {
+    private static func undone(_ scripts: [BinlogScript], _ undo: UndoEngine = UndoEngine(output: .binlog)) throws -> [String] {
         let folder = try TemporaryFolder()
         let paths = try scripts.enumerated().map { try folder.write($1.bytes, "binlog.00000\($0 + 1)") }
         try undo.undo(paths, to: folder.path("undo"))
@@ -18,13 +18,13 @@ import Testing
         return try RowChanges.read(folder.path("undo")).transactions.map { $0.flatMap(\.self).compactMap(\.before?.first).joined() }
     }
 
-    private static func verdict(_ scripts: [BinlogScript], _ undo: Undo = Undo(output: .binlog)) throws -> Verdict {
+    private static func verdict(_ scripts: [BinlogScript], _ undo: UndoEngine = UndoEngine(output: .binlog)) throws -> Verdict {
         let folder = try TemporaryFolder()
         return try undo.examine(try scripts.enumerated().map { try folder.write($1.bytes, "binlog.00000\($0 + 1)") }).verdict
     }
 
-    private static func only(_ set: String) throws -> Undo {
-        var undo = Undo(output: .binlog)
+    private static func only(_ set: String) throws -> UndoEngine {
+        var undo = UndoEngine(output: .binlog)
         undo.transactions.included = try GTIDSet(parsing: source + set)
         return undo
     }
@@ -51,7 +51,7 @@ import Testing
         script.end("XA COMMIT", "61")
         // The XID can be used again.
         script.xa("61", row: 6, isOnePhase: true)
-        let undo = Undo(output: .binlog, blockBytes: blockBytes)
+        let undo = UndoEngine(output: .binlog, blockBytes: blockBytes)
         #expect(try Self.undone([script], undo) == ["6", "1", "5", "2", "4"])
         #expect(try Self.verdict([script], undo).warnings == [])
     }
@@ -66,7 +66,7 @@ import Testing
         script.end("XA COMMIT", "64")
         script.xa("61", row: 5)
         var undo = try Self.only("4-8")
-        undo.rewinds = true
+        undo.mode = .rewind(.selectedTransactions)
         #expect(try Self.undone([script], undo) == ["4", "1"])
         let folder = try TemporaryFolder()
         let plan = try undo.examine([try folder.write(script.bytes, "binlog.000001")]).plan
@@ -98,11 +98,11 @@ import Testing
         #expect(try Self.undone([script], Self.only("1")) == ["1"])
         #expect(try Self.undone([script], Self.only("2")) == ["1"])
         for excluded in ["1", "2"] {
-            var undo = Undo(output: .binlog)
+            var undo = UndoEngine(output: .binlog)
             undo.transactions.excluded = try GTIDSet(parsing: Self.source + excluded)
             #expect(try Self.undone([script], undo) == ["2"])
         }
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.transactions.since = 150_000_000
         #expect(try Self.undone([script], undo) == ["2", "1"])
         undo.transactions = TransactionFilter(until: 150_000_000)
@@ -116,7 +116,7 @@ import Testing
         let position = UInt64(script.bytes.count)
         script.time = 200
         script.end("XA COMMIT", "61")
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows.tables = [TablePattern(table)]
         undo.transactions.until = 150_000_000
         let warnings = try Self.verdict([script], undo).warnings
@@ -150,7 +150,7 @@ import Testing
             blocker.reason.hasPrefix("the XA transaction X'61',X'',1 was prepared, and none of the inputs shows whether it was committed: ")
         )
         #expect(try Self.verdict([script], Self.only("1")).outcome == .reversible)
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.rows.tables = [TablePattern("b")]
         #expect(try Self.verdict([script], undo).outcome == .reversible)
         // Another transaction has its XID, so its own end is in a missing file.
@@ -177,7 +177,7 @@ import Testing
         var script = BinlogScript()
         script.xa("61", row: 1)
         script.end(statement, "61")
-        var undo = Undo(output: .binlog)
+        var undo = UndoEngine(output: .binlog)
         undo.mustBeTail = true
         undo.transactions.excluded = try GTIDSet(parsing: Self.source + "1")
         #expect(try Self.verdict([script], undo).blockers.map { $0.reason.contains("it cannot be made prepared again") } == [true])
@@ -188,7 +188,7 @@ import Testing
         let folder = try TemporaryFolder()
         // After these, a table is dropped.
         let path = try folder.write(Array(try Corpus.bytes("mariadb-10.11.19-shapes.000001")[..<4432]))
-        var undo = Undo.rowsOnly
+        var undo = UndoEngine.rowsOnly
         undo.transactions = TransactionFilter(included: try GTIDSelection(parsing: "0-42-11:14"), excluded: nil)
         try undo.undo([path], to: folder.path("undo"))
         // One was committed, and one rolled back.

@@ -1,7 +1,7 @@
 import Common
 import TestSupport
 
-@testable import flashback
+@testable import Undo
 
 /// A binlog file that is created event by event, with tables `shop`.`<name>` whose columns have one byte.
 struct BinlogScript {
@@ -132,7 +132,7 @@ struct ReadEvent {
 
 extension TemporaryFolder {
     /// The output that undoes a script.
-    func undo(_ script: BinlogScript, _ undo: Undo = Undo(output: .binlog)) throws -> [UInt8] {
+    func undo(_ script: BinlogScript, _ undo: UndoEngine = UndoEngine(output: .binlog)) throws -> [UInt8] {
         try undo.undo([try write(script.bytes)], to: path("undo"))
         return try bytes("undo")
     }

@@ -2,7 +2,7 @@ import BinlogInput
 import BinlogReader
 import Common
 
-@testable import flashback
+@testable import Undo
 
 /// One row change of a binlog, with its values as text.
 struct RowChange: Hashable, CustomStringConvertible {

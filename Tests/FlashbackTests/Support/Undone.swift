@@ -1,12 +1,12 @@
 import BinlogInput
 import Common
 
-@testable import flashback
+@testable import Undo
 
-extension Undo {
+extension UndoEngine {
     /// Only row changes: statements in a file are ignored.
-    static var rowsOnly: Undo {
-        var undo = Undo(output: .binlog)
+    static var rowsOnly: UndoEngine {
+        var undo = UndoEngine(output: .binlog)
         undo.rows.changes = [.insert, .update, .delete]
         return undo
     }

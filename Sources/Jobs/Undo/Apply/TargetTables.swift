@@ -1,0 +1,139 @@
+import Common
+import MySQLClient
+import MySQLWire
+
+/// What the target says about the tables of a ``PlanSummary``.
+struct TargetTables {
+    /// Why changes cannot be undone; one for each table.
+    private(set) var obstacles: [Obstacle] = []
+    private(set) var tables: [TableName: TargetTable] = [:]
+    /// The tables in which the undoing would fire a trigger.
+    private(set) var triggered: [TableName] = []
+    /// Whether the user sees all tables, and so all foreign keys.
+    let knowsForeignKeys: Bool
+    /// Whether no row may lose its parent. Otherwise the rows return to a state that they had, in which some may have been without one.
+    var guardsForeignKeys = false
+
+    /// Queries the target.
+    ///
+    /// - Parameter changes: Whether the tables are changed, and not only read.
+    init(_ summary: PlanSummary, on target: Target, changes: Bool) throws(ToolError) {
+        knowsForeignKeys = target.definitions.knowsForeignKeys
+        for (name, columns) in summary.tables.sorted(by: { $0.key < $1.key }) {
+            var table = TargetTable()
+            if let obstacle = try Self.obstacle(name, columns, &table, on: target, changes: changes) {
+                obstacles.append(obstacle)
+            }
+            guard changes else { continue }
+            table.triggeredStatements = summary.statements[name, default: []].intersection(try Self.triggers(of: name, on: target))
+            if !table.triggeredStatements.isEmpty { triggered.append(name) }
+            Self.addForeignKeys(of: name, in: target.definitions, to: &table)
+            tables[name] = table
+        }
+    }
+
+    /// Queries the target for a plan that is undone while other sessions may write.
+    init(_ summary: PlanSummary, of plan: Plan, on target: Target) throws(ToolError) {
+        try self.init(summary, on: target, changes: true)
+        guardsForeignKeys = plan.keepsLaterRows || !summary.hasUncheckedRows
+        let grants = try target.grants()
+        if let name = triggered.first, let statement = grants.statementToApplyRowEvents(on: target) {
+            block(
+                "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)")
+        }
+        let deletesRows = summary.statements.values.contains { $0.contains("DELETE") }
+        // Some servers show the foreign keys of a table only to a user who may change its whole database.
+        let hidden = plan.laterTables.filter { name in
+            name.database != "mysql" && tables[name] == nil && !["INSERT", "UPDATE"].contains { grants.has($0, database: name.database) }
+        }
+        if !knowsForeignKeys, deletesRows, let name = hidden.min(), let statement = grants.statementToSeeAllTables {
+            block(
+                "\(name.quoted) was changed since, and the user cannot see whether it refers to the rows that would be deleted: run \(statement)"
+            )
+        }
+        if summary.mayHideCascades, let name = summary.statements.filter({ $0.value.contains("INSERT") }).keys.min(),
+            let statement = grants.statementToSeeAllTables
+        {
+            block(
+                "the user cannot see whether foreign keys have passed the DELETE from \(name.quoted) on to other tables: run \(statement)")
+        }
+        guard let statement = grants.statementToSeeAllTables else { return }
+        for (name, columns) in summary.updatedColumns.sorted(by: { $0.key < $1.key }) {
+            let keys = try target.query(
+                "SELECT COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA=\(Target.quoted(name.database)) "
+                    + "AND TABLE_NAME=\(Target.quoted(name.table))")
+            guard keys.rows.indices.contains(where: { columns.contains(keys.text(row: $0, column: 0) ?? "") }) else { continue }
+            block(
+                "the user cannot see whether foreign keys have passed the UPDATE of a key of \(name.quoted) on to other tables: run \(statement)"
+            )
+        }
+    }
+
+    /// Adds an obstacle that has only a reason.
+    mutating func block(_ reason: String) { obstacles.append(Obstacle(reason: reason)) }
+
+    private static func obstacle(
+        _ name: TableName, _ columns: Set<String>, _ described: inout TargetTable, on target: Target, changes: Bool
+    ) throws(ToolError) -> Obstacle? {
+        let isNamed = "TABLE_SCHEMA=\(Target.quoted(name.database)) AND TABLE_NAME=\(Target.quoted(name.table))"
+        let table = try target.query(
+            "SELECT t.TABLE_TYPE, t.ENGINE, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e "
+                + "ON e.ENGINE=t.ENGINE WHERE \(isNamed)")
+        guard let type = table.text(row: 0, column: 0) else {
+            return Obstacle(reason: "\(name.quoted) does not exist there, or the user may not see it")
+        }
+        guard type == "BASE TABLE" else { return Obstacle(reason: "\(name.quoted) is not an ordinary table there (\(type))") }
+        let engine = table.text(row: 0, column: 1) ?? "unknown"
+        guard !changes || table.text(row: 0, column: 2) == "YES" else {
+            return Obstacle(
+                reason: "\(name.quoted) is a table of \(engine), which cannot roll changes back",
+                outputAdvice: ": undo its changes with the output of --output")
+        }
+        let found = try target.query("SELECT COLUMN_NAME, EXTRA FROM information_schema.COLUMNS WHERE \(isNamed)")
+        let names = found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
+        for row in found.rows.indices where found.text(row: row, column: 1)?.lowercased().contains("on update") == true {
+            described.maintainedColumns.insert(names[row])
+        }
+        return columns.subtracting(names).min().map { Obstacle(reason: "\(name.quoted) does not have the column `\($0)` there") }
+    }
+
+    /// The statements that fire a trigger of a table.
+    private static func triggers(of name: TableName, on target: Target) throws(ToolError) -> [String] {
+        let found = try target.query(
+            "SELECT EVENT_MANIPULATION FROM information_schema.TRIGGERS WHERE "
+                + "EVENT_OBJECT_SCHEMA=\(Target.quoted(name.database)) AND EVENT_OBJECT_TABLE=\(Target.quoted(name.table))")
+        return found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
+    }
+
+    private static func addForeignKeys(of name: TableName, in schema: DatabaseSchema, to table: inout TargetTable) {
+        func isSame(_ database: String, _ table: String, _ name: TableName) -> Bool {
+            guard schema.ignoresCase == true else { return database == name.database && table == name.table }
+            return database.lowercased() == name.database.lowercased() && table.lowercased() == name.table.lowercased()
+        }
+        for other in schema.tables {
+            table.children += other.foreignKeys.filter { isSame($0.parentDatabase, $0.parentTable, name) }.map { (other, $0) }
+            guard isSame(other.database, other.name, name) else { continue }
+            table.layoutDigest = other.layoutDigest
+            table.hasKey = !other.primaryKey.isEmpty
+            table.parents = other.foreignKeys.filter { key in
+                schema.tables.contains { isSame($0.database, $0.name, TableName(database: key.parentDatabase, table: key.parentTable)) }
+            }
+        }
+    }
+
+    /// Prepares a session for the BINLOG statements that these tables need. It must not be in a transaction.
+    func announceRowEvents(of plan: Plan, on target: Target) throws(ToolError) {
+        guard !triggered.isEmpty, let format = plan.units.last?.format else { return }
+        try target.query("COMMIT")
+        for statement in RowEventStatement.preamble(format) { try target.query(statement) }
+    }
+}
+
+extension Grants {
+    /// The statement that allows BINLOG statements; nil if they are allowed.
+    func statementToApplyRowEvents(on target: Target) -> String? {
+        let isOld = target.connection.serverVersion.hasPrefix("5.7.")
+        let own = target.connection.isMariaDB ? "BINLOG REPLAY" : isOld ? "SUPER" : "REPLICATION_APPLIER"
+        return ["SUPER", "BINLOG_ADMIN"].contains { statement(for: [$0]) == nil } ? nil : statement(for: [own])
+    }
+}

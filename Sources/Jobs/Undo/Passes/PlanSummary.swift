@@ -1,0 +1,162 @@
+import Common
+
+/// The size and the identity of a plan. A separate pass over the changes finds them before the first change is undone.
+final class PlanSummary {
+    /// Transactions with rows that are to be undone.
+    fileprivate(set) var transactionCount: UInt64 = 0
+    fileprivate(set) var rowCount: UInt64 = 0
+    fileprivate(set) var tables: [TableName: Set<String>] = [:]
+    /// The statements that undo the changes in each table: INSERT, UPDATE or DELETE.
+    fileprivate(set) var statements: [TableName: Set<String>] = [:]
+    /// For each table without a known primary key: the transactions that have deleted rows in it, the number of the last one, and those rows.
+    fileprivate(set) var keylessDeletions: [TableName: (transactions: UInt64, last: UInt64, rows: UInt64)] = [:]
+    /// Whether foreign keys may have changed other rows without row events.
+    fileprivate(set) var mayHideCascades = false
+    /// The columns that such an UPDATE has changed, by their names today.
+    fileprivate(set) var updatedColumns: [TableName: Set<String>] = [:]
+    /// Whether some rows were changed with `foreign_key_checks=0`.
+    fileprivate(set) var hasUncheckedRows = false
+    /// The number of statements with rows that are to be undone. One statement changes a row only once.
+    fileprivate(set) var statementCount: UInt64 = 0
+    /// The tables whose columns have no names.
+    fileprivate(set) var namelessTables: Set<TableName> = []
+    /// A SHA-256 that identifies the changes. It covers the rows, time, server and transaction of each change, from the last change to the
+    /// first. It does not depend on the files that contain them. If the same change was made twice, it is included twice.
+    fileprivate(set) var identity: [UInt8] = []
+
+    /// The identity as text.
+    var run: String { Self.text(identity) }
+    /// The name of a repair of the same changes.
+    var repairRun: String { Self.text(identity.withUnsafeBytes { sha256($0.bytes) }) }
+
+    private static func text(_ digest: [UInt8]) -> String { digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+}
+
+extension RowsEvent.Action {
+    /// The first word of the statement that undoes such a change.
+    var undoingStatement: String {
+        switch self {
+        case .insert: "DELETE"
+        case .update, .partialUpdate: "UPDATE"
+        case .delete: "INSERT"
+        }
+    }
+}
+
+/// Collects a ``PlanSummary`` from the changes.
+struct PlanSummaryOutput: ReversedOutput, ~Copyable {
+    private let summary: PlanSummary
+    private var isInTransaction = false
+    private var isNewStatement = false
+    /// Whether rows were read whose GTID event was not read yet. Events are read backwards, so the GTID event comes after the rows.
+    private var isUnnamed = false
+    private var knownPlan: RowPlan?
+    private var knownAction: RowsEvent.Action?
+    /// The name that the table of ``knownPlan`` has today.
+    private var knownName = TableName(database: "", table: "")
+    private var digested: [UInt8] = []
+
+    init(_ summary: PlanSummary) { self.summary = summary }
+
+    /// A run must stay the same run if a table is altered before it is continued.
+    static var takesMigratedRows: Bool { false }
+
+    mutating func enter(_ format: FileFormat) { knownPlan = nil }
+    mutating func beginStatement() { isNewStatement = true }
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
+    mutating func makeRoom() {}
+
+    mutating func undo(
+        _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
+    ) throws(CodecError) {
+        if !isInTransaction { summary.transactionCount += 1 }
+        isInTransaction = true
+        isUnnamed = true
+        if isNewStatement { summary.statementCount += 1 }
+        isNewStatement = false
+        if plan.event.flags.contains(.noForeignKeyChecks) { summary.hasUncheckedRows = true }
+        let earlierCount = summary.rowCount
+        var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+        let map = plan.plan.table
+        let hidesCascades = plan.event.action != .insert && plan.event.flags.isDisjoint(with: [.noForeignKeyChecks, .showsCascades])
+        if hidesCascades { summary.mayHideCascades = true }
+        var updated: [Int] = []
+        while try rows.next() {
+            summary.rowCount += 1
+            for column in map.columns.indices where hidesCascades && plan.event.hasAfter && !updated.contains(column) {
+                guard let before = rows.beforeIndex(of: column), let after = rows.afterIndex(of: column) else { continue }
+                if !rows.before(before).isSame(as: rows.after(after)) { updated.append(column) }
+            }
+        }
+        if knownPlan !== plan.plan || knownAction != plan.event.action {
+            knownPlan = plan.plan
+            knownAction = plan.event.action
+            if !UndoTable.knowsNames(of: map) { summary.namelessTables.insert(TableName(map)) }
+            // The server has the table as it is today, so its present names are needed.
+            let (name, columns) = map.namesToday
+            knownName = name
+            summary.tables[name, default: []].formUnion(columns)
+            summary.statements[name, default: []].insert(plan.event.action.undoingStatement)
+        }
+        for column in updated {
+            let name = map.today?.columns.first { $0.origin == column }?.name ?? map.columns[column].name
+            if let name { summary.updatedColumns[knownName, default: []].insert(name) }
+        }
+        if plan.event.action == .delete, map.primaryKey.isEmpty {
+            var deleted = summary.keylessDeletions[knownName] ?? (transactions: 0, last: 0, rows: 0)
+            if deleted.last != summary.transactionCount { deleted.transactions += 1 }
+            summary.keylessDeletions[knownName] = (
+                deleted.transactions, summary.transactionCount, deleted.rows + summary.rowCount - earlierCount
+            )
+        }
+        beginPart(.rows)
+        digested.append(littleEndian: header.timestamp)
+        digested.append(littleEndian: header.serverID)
+        digested += map.database.utf8
+        digested.append(0)
+        digested += map.table.utf8
+        digested.append(0)
+        digested += sha256(event.extracting(EventHeader.byteCount..<plan.event.rows.upperBound))
+        endPart()
+    }
+
+    mutating func endStatement() {}
+
+    mutating func endTransaction() {
+        guard isInTransaction else { return }
+        isInTransaction = false
+        beginPart(.end)
+        endPart()
+    }
+
+    mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {
+        guard isUnnamed else { return }
+        isUnnamed = false
+        beginPart(.gtid)
+        if header.type == .mariaDBGTID {
+            let event = try MariaDBGTIDEvent(decoding: event, checksum: checksum)
+            digested += event.gtid.description.utf8
+        } else if let gtid = try GTIDEvent(decoding: event, checksum: checksum).gtid {
+            digested += gtid.description.utf8
+        }
+        endPart()
+    }
+
+    mutating func finish() {}
+
+    // MARK: - The identity
+
+    /// The parts of the identity.
+    private enum Part: UInt8 {
+        case rows = 1
+        case end, gtid
+    }
+
+    private mutating func beginPart(_ part: Part) {
+        digested.removeAll(keepingCapacity: true)
+        digested += summary.identity
+        digested.append(part.rawValue)
+    }
+
+    private mutating func endPart() { summary.identity = sha256(digested.span.bytes) }
+}

@@ -1,0 +1,120 @@
+import BinlogInput
+import Common
+
+/// Changes that foreign keys make in other rows when a row of the parent changes.
+struct Cascades {
+    private let map: TableMapEvent
+    private let name: String
+    private let keys: [(child: String, key: ForeignKey)]
+    private let serverVersion: String
+    private let schema: SchemaStore?
+    private let isMariaDB: Bool
+    /// Columns whose change would change other rows without row events, and the reason.
+    private let updates: [(column: Int, reason: String)]
+
+    /// - Parameters:
+    ///   - map: The parent.
+    ///   - keys: The foreign keys that refer to it.
+    init(_ map: TableMapEvent, _ keys: [(child: String, key: ForeignKey)], in serverVersion: String, _ schema: SchemaStore?) {
+        let name = "`\(map.database)`.`\(map.table)`"
+        self.map = map
+        self.name = name
+        self.keys = keys
+        self.serverVersion = serverVersion
+        self.schema = schema
+        isMariaDB = ServerVersion(parsing: serverVersion).isMariaDB
+        updates = keys.filter(\.key.onUpdate.changesRows).flatMap { child, key in
+            map.columns.indices.filter { index in map.columns[index].name.map(key.parentColumns.contains) == true }.map {
+                (
+                    $0,
+                    "an UPDATE of a key of \(name), to which \(Self.shown(child, key)) refers ON UPDATE \(key.onUpdate.rawValue): "
+                        + "the changes by that foreign key are not in the binlog of \(serverVersion)"
+                )
+            }
+        }
+    }
+
+    /// Whether the changes in other tables are missing in the binlog.
+    private func areHidden(by event: RowsEvent) -> Bool {
+        !event.flags.contains(.noForeignKeyChecks) && (isMariaDB || !event.flags.contains(.showsCascades))
+    }
+
+    /// The columns that an update must not have changed, each with the reason.
+    func hiddenUpdates(of event: RowsEvent) -> [(column: Int, reason: String)] {
+        event.hasBefore && event.hasAfter && areHidden(by: event) ? updates : []
+    }
+
+    private static func shown(_ child: String, _ key: ForeignKey) -> String { key.name.isEmpty ? child : "\(child) (`\(key.name)`)" }
+
+    /// Obstacles and warnings for an event that is to be undone. Only the rows show whether an update changes a key: see
+    /// ``hiddenUpdates(of:)``.
+    func find(_ event: RowsEvent) -> (obstacles: [Obstacle], warnings: [String]) {
+        let areHidden = areHidden(by: event)
+        var obstacles: [Obstacle] = []
+        var warnings: [String] = []
+        for (child, key) in keys where key.onDelete.changesRows {
+            if event.action == .delete, areHidden {
+                obstacles.append(
+                    Obstacle(
+                        reason:
+                            "a DELETE from \(name), to which \(Self.shown(child, key)) refers ON DELETE \(key.onDelete.rawValue): "
+                            + "the changes by that foreign key are not in the binlog of \(serverVersion)"))
+            }
+        }
+        // Without the names of columns, it is not known which of them are keys.
+        if event.hasBefore, event.hasAfter, areHidden, !UndoTable.knowsNames(of: map) {
+            for (child, key) in keys where key.onUpdate.changesRows {
+                obstacles.append(
+                    Obstacle(
+                        reason:
+                            "an UPDATE of \(name), to whose key \(Self.shown(child, key)) refers ON UPDATE \(key.onUpdate.rawValue): the "
+                            + "binlog does not name the columns (binlog_row_metadata was not FULL), so that it may have changed the "
+                            + "key, and the changes by that foreign key are not in the binlog of \(serverVersion)", needsSchema: true,
+                        table: TableName(map)))
+            }
+        }
+        if event.action != .insert, areHidden, schema?.knowsForeignKeys != true {
+            warnings.append(
+                "changes by foreign keys (ON DELETE or ON UPDATE CASCADE, SET NULL), in this table or another, are not in the "
+                    + "binlog of \(serverVersion) and are not undone; it is not known whether there are such keys (\(Self.advice(schema)))")
+        }
+        return (obstacles, warnings)
+    }
+
+    /// Warnings about parent tables from which rows are deleted to undo their INSERT.
+    ///
+    /// - Parameters:
+    ///   - parents: The tables, each with the foreign keys that refer to it.
+    ///   - keepsLaterRows: See ``Plan/keepsLaterRows``.
+    static func warnings(
+        of parents: [String: [(child: String, key: ForeignKey)]], keepsLaterRows: Bool, _ schema: SchemaStore?
+    ) -> [String] {
+        var warnings: [String] = []
+        for (parent, keys) in parents.sorted(by: { $0.key < $1.key }) {
+            if !keepsLaterRows, let (child, key) = keys.first {
+                warnings.append(
+                    "rows that are deleted from \(parent) again may have references by then (\(shown(child, key))), which are not checked"
+                )
+            }
+            for (child, key) in keys where keepsLaterRows && key.onDelete.changesRows {
+                warnings.append(
+                    "rows that are deleted from \(parent) again change rows that refer to them by then, also rows that are kept "
+                        + "(\(shown(child, key)), ON DELETE \(key.onDelete.rawValue))")
+            }
+        }
+        if keepsLaterRows, !parents.isEmpty, schema?.knowsForeignKeys != true {
+            warnings.append(
+                "rows that are deleted again may delete kept rows that refer to them ON DELETE CASCADE: it is not known whether there "
+                    + "are such foreign keys (\(advice(schema)))")
+        }
+        return warnings
+    }
+
+    /// How the user can make the foreign keys known.
+    static func advice(_ schema: SchemaStore?) -> String {
+        guard let schema else { return "add --schema" }
+        return schema.isLive
+            ? "the user of \(schema.source) may not see all tables; grant SELECT on *.*"
+            : "the file of --schema may not hold all tables; use a server's URL"
+    }
+}

@@ -1,0 +1,244 @@
+import BinlogInput
+import Common
+
+extension Planner {
+    mutating func takeTable(
+        _ event: RawSpan, at offset: UInt64, _ layout: EventLayout, _ checksum: ChecksumAlgorithm, _ input: PlannedInput
+    ) throws(CodecError) {
+        let idByteCount = layout.tableIDByteCount(.tableMap)
+        let body = event.extracting(EventHeader.byteCount..<max(EventHeader.byteCount, event.byteCount - checksum.byteCount))
+        var reader = ByteReader(body)
+        let id = try reader.integer(byteCount: idByteCount)
+        let known = tables.find(id)
+        if known?.has(body: body) == true { return tables.map(id) }
+        if known != nil, tables.isMapped(id) {
+            block(at: offset, input, "two tables have the id \(id) in one statement")
+        }
+        var map: TableMapEvent
+        do {
+            map = try TableMapEvent(decoding: event, checksum: checksum, tableIDByteCount: idByteCount, isMariaDB: isMariaDB)
+        } catch {
+            guard error.code == .unsupported else { throw error }
+            return block(at: offset, input, error.reason)
+        }
+        let match = schema?.match(&map, at: input.place.order(at: offset))
+        if schema == nil, needsNames || hasAllDefinitions, !UndoTable.knowsNames(of: map) {
+            // The log itself may have the CREATE TABLE.
+            try? definitions.history.complete(&map, at: input.place.order(at: offset))
+        }
+        let isSequence = isMariaDB && SequenceTable.matches(map) == true
+        let isOfRuns = RunProgress.isTable(map, undone: options.undoneOwnTables)
+        let wanted = isSequence || isOfRuns ? WantedRows.nothing : options.rows.take(map)
+        if !hasAllDefinitions { definitions.take(map) }
+        let isShadow = leavesOutShadow(map)
+        let keys = schema?.foreignKeys(to: map, at: input.place.order(at: offset)) ?? ForeignKeysToTable()
+        let table = MappedTable(
+            map, body: body.array, match: match, foreignKeys: keys.keys, cascadeTargets: keys.cascadeTargets,
+            rows: isShadow ? .nothing : wanted, isOfRuns: isOfRuns)
+        if isShadow, options.rows.wants(database: map.database, table: map.table) { table.newWarnings = [warningOfShadow(table)] }
+        tables.map(table, id)
+    }
+
+    mutating func takeRows(
+        _ header: EventHeader, _ head: RawSpan, at offset: UInt64, _ layout: EventLayout, _ checksum: ChecksumAlgorithm,
+        _ input: PlannedInput
+    ) throws(CodecError) {
+        let type = header.rowsType ?? header.type
+        var reader = ByteReader(head.extracting(EventHeader.byteCount..<head.byteCount))
+        let id = try reader.integer(byteCount: layout.tableIDByteCount(type))
+        if id == RowDecoder.dummyTableID { return }
+        guard let table = tables.find(id), tables.isMapped(id) else {
+            return block(at: offset, input, "rows of table id \(id), whose TABLE_MAP is missing")
+        }
+        guard !table.isOfRuns else { return takeRun(header, head, checksum) }
+        if isMariaDB {
+            let mayCascade = tables.mayCascade || hidesCascades(type, head, layout)
+            tables.change(id, mayCascade: mayCascade)
+        }
+        let isSelected = table.isWanted && RowsEvent.action(of: type).map { options.rows.wants(ChangeKind($0)) } ?? false
+        guard table.isWanted, !transaction.isKept else {
+            return noteKept(table, type, head, layout, at: offset, input, isSelected: isSelected)
+        }
+        if !table.hasLastHead(header.type, head) {
+            let event = try RowsEvent(
+                decodingHead: head, checksum: checksum, postHeaderLength: layout.tableIDByteCount(type) == 4 ? 6 : nil)
+            table.lastType = header.type
+            table.lastHead = head.extracting(EventHeader.byteCount..<event.rows.lowerBound).array
+            check(event, table)
+        }
+        guard isSelected, let action = RowsEvent.action(of: type) else {
+            return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
+        }
+        if selectsThreads { checkThread(of: header, at: offset, input) }
+        undo(action, table, at: input.place.order(at: offset))
+        if !table.newWarnings.isEmpty {
+            for warning in table.newWarnings { verdict.warn(warning) }
+            table.newWarnings.removeAll()
+        }
+        if needsNames { checkSQL(table, at: offset, input) }
+        if table.hasGeneratedKey, !needsNames, !options.mode.comparesRows, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
+        guard !table.lastObstacles.isEmpty else { return }
+        for obstacle in table.lastObstacles { block(at: offset, input, obstacle) }
+    }
+
+    /// Notes that rows of a table are undone.
+    private mutating func undo(_ action: RowsEvent.Action, _ table: MappedTable, at order: UInt64) {
+        if !table.isUndone { addUndone(table, at: order) }
+        table.isUndone = true
+        if action != .insert, !table.isRefilled {
+            table.isRefilled = true
+            undone.refilled.insert(table.name)
+        }
+        if action == .insert, !table.isEmptied {
+            table.isEmptied = true
+            undone.emptied[table.name] = table.foreignKeys
+        }
+        // With --where, only the rows show whether something is undone. ``Findings`` counts them.
+        if options.rows.conditions.isEmpty {
+            if !transaction.hasRows { verdict.transactionCount += 1 }
+            verdict.rowEventCount += 1
+        }
+        transaction.hasRows = true
+        if transaction.hasProgress { plan.takesRunBack = true } else { undoesOthers = true }
+    }
+
+    private mutating func addUndone(_ table: MappedTable, at order: UInt64) {
+        if !undone.hasAlteredTable, schema?.history?.change(of: table.map, at: order) != nil { undone.hasAlteredTable = true }
+        if undone.insert(table, at: order) { transaction.touched.append(table.name) }
+    }
+
+    /// Whether an undone table has other columns at the end of the log, or may have got copies of the rows of another table.
+    var hasAlteredTables: Bool {
+        let history = schema?.history ?? definitions.history
+        if undone.hasAlteredTable { return true }
+        return undone.firstChanges.contains { change in
+            history.hasChanged(database: change.database, table: change.table, since: change.order)
+                || history.locateRows(database: change.database, table: change.table, since: change.order).swappedInEmptyBy != nil
+        }
+    }
+
+    /// Whether foreign keys may have changed other rows because of this event, without row events for those changes.
+    private func hidesCascades(_ type: EventType, _ head: RawSpan, _ layout: EventLayout) -> Bool {
+        let flagsOffset = layout.rowFlagsOffset(type)
+        guard RowsEvent.action(of: type) != .insert, head.byteCount > flagsOffset else { return false }
+        let flags = RowsEvent.Flags(rawValue: UInt16(head.byte(at: flagsOffset)))
+        return !flags.contains(.noForeignKeyChecks) && (isMariaDB || !flags.contains(.showsCascades))
+    }
+
+    /// Checks what the statement may have changed without a row event. MariaDB maps each table that a foreign key may change or a trigger
+    /// may write to, but does not log the changes by foreign keys.
+    mutating func endStatement(at offset: UInt64, _ input: PlannedInput) {
+        if tables.mayCascade, tables.hasUnchanged { checkUnchanged(at: offset, input) }
+        tables.endStatement()
+    }
+
+    private mutating func checkUnchanged(at offset: UInt64, _ input: PlannedInput) {
+        for id in tables.unchanged {
+            guard let table = tables.find(id), table.isWanted else { continue }
+            // If its own foreign keys are known, they were checked.
+            if table.isDescribed, schema?.knowsOwnForeignKeys == true { continue }
+            let obstacle = Obstacle(
+                reason:
+                    "the statement maps \(table.name) and shows no rows of it: a foreign key may have changed it as well, which MariaDB does "
+                    + "not log",
+                needsSchema: true, table: TableName(table.map))
+            block(at: offset, input, obstacle)
+        }
+    }
+
+    // MARK: - Rows that are kept
+
+    /// Warns if a change is kept although earlier changes are undone: they may have changed the same rows.
+    ///
+    /// - Parameter isSelected: Whether the filters select the change, and it is kept for another reason.
+    private mutating func noteKept(
+        _ table: MappedTable, _ type: EventType, _ head: RawSpan, _ layout: EventLayout, at offset: UInt64, _ input: PlannedInput,
+        isSelected: Bool
+    ) {
+        if transaction.isOfRun { return }
+        // An unwanted table has a warning only if it is a shadow table.
+        if !table.isWanted, !transaction.isKept, let warning = table.newWarnings.popLast() { verdict.warn(warning) }
+        if isSelected { noteKeptChange(at: offset, input) }
+        if isSelected, transaction.isMissed, !transaction.hasProgress, firstMissed == nil {
+            firstMissed = transaction.name ?? place(offset, input)
+        }
+        if options.mustBeTail, !transaction.isLater { return checkHeld(table, at: offset, input) }
+        guard !undone.isEmpty else { return }
+        plan.keepsLaterRows = true
+        guard !options.mode.isOnline else {
+            plan.laterTables.insert(TableName(table.map))
+            return
+        }
+        if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
+            verdict.warn(
+                "changes of \(table.name) are kept, although they are later than undone ones (the first: \(place(offset, input))): "
+                    + "if they changed the same rows, these cannot be undone, or do not get their old values back")
+        }
+        if RowsEvent.action(of: type) != .insert { warnOfOrphans(table, at: offset, input) }
+        guard table.comparedCount != undone.names.count, hidesCascades(type, head, layout) else { return }
+        table.comparedCount = undone.names.count
+        for child in table.cascadeTargets.intersection(undone.names).sorted() where undone.kept.insert(child).inserted {
+            verdict.warn(
+                "changes of \(table.name) are kept, although they are later than undone ones of \(child) (the first: "
+                    + "\(place(offset, input))): if they changed the same rows through foreign keys, these cannot be undone, or do not get "
+                    + "their old values back")
+        }
+        guard schema?.knowsForeignKeys != true, !undone.hasReportedForeignKeys else { return }
+        undone.hasReportedForeignKeys = true
+        verdict.warn(
+            "changes are kept, although they are later than undone ones (the first: \(table.name), \(place(offset, input))): it is not "
+                + "known whether they changed the same rows through foreign keys (\(Cascades.advice(schema)))")
+    }
+
+    /// Warns if later changes of a parent table are kept. Restored rows may refer to parent rows that are gone, because foreign keys are
+    /// not checked then.
+    private mutating func warnOfOrphans(_ parent: MappedTable, at offset: UInt64, _ input: PlannedInput) {
+        for (child, key) in parent.foreignKeys
+        where child != parent.name && undone.refilled.contains(child) && undone.orphaned.insert(child).inserted {
+            verdict.warn(
+                "changes of \(parent.name) are kept, although they are later than undone ones of \(child) (the first: "
+                    + "\(place(offset, input))): rows that come back into \(child) may refer to rows that are gone"
+                    + (key.name.isEmpty ? "" : " (`\(key.name)`)"))
+        }
+    }
+
+    // MARK: - Obstacles
+
+    /// Finds what blocks events with the same head as this one.
+    private func check(_ event: RowsEvent, _ table: MappedTable) {
+        table.lastObstacles = [obstacleToConditions(event, table)].compactMap(\.self)
+        // With --where, the head matters only for matching rows.
+        guard options.rows.conditions.isEmpty else { return }
+        let found = Cascades(table.map, table.foreignKeys, in: format.description.serverVersion, schema).find(event)
+        let obstacle = Obstacle.find(event, table.map, isMariaDB: isMariaDB, isDescribed: table.isDescribed)
+        table.lastObstacles += found.obstacles + [obstacle].compactMap(\.self)
+        table.newWarnings += found.warnings
+    }
+
+    /// Why it is not known which rows `--where` selects.
+    private func obstacleToConditions(_ event: RowsEvent, _ table: MappedTable) -> Obstacle? {
+        guard case .matching(let condition) = table.rows else {
+            if let schema, case .unknown(let gap) = table.match {
+                let reason =
+                    "the schema \(schema.source) does not show which columns \(table.name) had then, which \(options.rows.conditionOptions) needs: \(gap)"
+                return Obstacle(reason: reason, needsSchema: true, table: TableName(table.map))
+            }
+            return Obstacle(
+                reason: "the binlog does not name the columns of \(table.name), which \(options.rows.conditionOptions) needs "
+                    + "(binlog_row_metadata was not FULL): name them with --schema, or by their numbers, as @1",
+                needsSchema: true, table: TableName(table.map))
+        }
+        if isMariaDB, !options.rows.conditions.isEmpty, !table.isDescribed, let obstacle = Obstacle.unknownLength(table.map) {
+            return obstacle
+        }
+        if event.columnCount != table.map.columns.count { return RowSafety.obstacle(event, table.map).map { Obstacle(reason: $0) } }
+        if let reason = condition.obstacleToChanges(in: event) { return Obstacle(reason: "a change of \(table.name) \(reason)") }
+        let isUnknown = condition.columns.first { column, _ in
+            !(event.hasBefore && event.beforeColumns[bit: column] || event.hasAfter && event.afterColumns[bit: column])
+        }
+        guard let (_, name) = isUnknown else { return nil }
+        return Obstacle(
+            reason: "a change of \(table.name) does not hold `\(name)`, which \(options.rows.conditionOptions) needs: "
+                + "binlog_row_image was not FULL")
+    }
+}

@@ -1,0 +1,80 @@
+import BinlogInput
+import Common
+import Glibc
+import Terminal
+
+/// The selection of changes, and the passes over them. ``examine(_:)`` makes a plan, and each ``UndoMode`` has its own later passes.
+package struct UndoEngine {
+    /// The kind of output.
+    package enum Output: String, CaseIterable, Sendable {
+        case sql, binlog
+    }
+
+    var mode = UndoMode.write
+    package var output = Output.sql
+    package var transactions = TransactionFilter()
+    package var rows = RowFilter()
+    /// New names of databases. Filters, the schema and the output use them instead of those in the input.
+    package var rewrite = DatabaseRewrite()
+    /// Bytes of memory to use, in addition to the largest event and its reversal. A quarter of them is for the content of compressed
+    /// transactions.
+    package var maxMemory = 64 << 20
+    package var temporaryFolder = "/tmp"
+    var schema: SchemaStore?
+    package var hints = TableHints()
+    /// Whether deleted rows come back under new keys from the server. This is for SQL, and for DELETEs only: to undo a change before the
+    /// DELETE, the old key is needed.
+    package var givesNewKeys = false
+    /// Whether SQL stops at a statement that finds no row.
+    package var stopsOnMissingRow = false
+    /// Whether a restored row gets today's default in a column that was added later, if its right value there is not known.
+    package var usesDefaults = false
+    /// The value of `--writer-time-zone`.
+    package var writerZone: WriterZone?
+    /// Whether a repair goes on although the target's binlog does not show all later changes of its rows.
+    package var trustsValues = false
+    /// Whether the undone transactions must be the last ones of the binlog, and no transaction that is kept may depend on them.
+    var mustBeTail = false
+    /// Only transactions that begin at this byte of the first file or after it are undone.
+    package var startPosition: UInt64 = 0
+    /// Only transactions that begin before this byte of the last file are undone; nil for the end of the file.
+    package var stopPosition: UInt64?
+    /// The server of `--apply` or `--verify`, which may have the files after the last input.
+    var server: Target?
+    /// With `--apply`: the runs that the target knows.
+    var runs: [String: RunProgress.State] = [:]
+    /// The names of the target's runs that have rows in ``UndoMemory``.
+    var rememberedRuns: [[UInt8]] = []
+    /// The tables of ``RunProgress`` whose changes are undone like others. A repair that is taken back must be forgotten, and a server
+    /// that is rewound must get the tables that the others have.
+    var undoneOwnTables: [String] {
+        mode.isRewind ? [RunProgress.tableName, RunProgress.memoryTableName] : mode == .repair ? [RunProgress.memoryTableName] : []
+    }
+    /// Whether to show the progress of reading and writing on the user's terminal, if there is one.
+    package var showsProgress = false
+    /// Warnings that do not depend on the inputs.
+    var warnings: [String] = []
+    /// The value of `--password-file`.
+    package var passwordFile: String?
+    /// The inputs that are archives.
+    package var archives: [String: ArchiveInput] = [:]
+    /// Writes a line to stderr.
+    package var logLine: (String) -> Void = { _ in }
+    var blockBytes = BlockList.defaultBlockBytes
+
+    /// Threads that work on work units at the same time.
+    var threadCount = max(1, min(maxThreadCount, sysconf(Int32(_SC_NPROCESSORS_ONLN))))
+    private static let maxThreadCount = 4
+
+    /// The progress of a search for the statements that define tables; nil if it is not shown.
+    ///
+    /// - Parameter byteCount: Nil if it is not known.
+    func definitionMeter(of byteCount: UInt64?) -> ProgressMeter? {
+        showsProgress ? ProgressMeter("flashback: reading definitions", of: byteCount) : nil
+    }
+}
+
+extension UndoEngine {
+    /// An engine that selects all changes.
+    package init(_ mode: UndoMode) { self.init(mode: mode) }
+}

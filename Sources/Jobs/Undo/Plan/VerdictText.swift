@@ -1,0 +1,69 @@
+import Common
+
+/// The output of `--check`.
+enum VerdictText {
+    /// `db1-bin.000012 at byte 4711, GTID …: reason`.
+    private static func line(_ blocker: Verdict.Blocker) -> String {
+        let gtid = blocker.gtid.map { ", \($0)" } ?? ""
+        return "\(blocker.file) at byte \(blocker.position)\(gtid): \(blocker.reason)"
+    }
+
+    /// A line for each blocker.
+    static func lines(_ verdict: Verdict) -> [String] {
+        let omitted = verdict.blockerCount - UInt64(verdict.blockers.count)
+        return verdict.blockers.map(line) + (omitted > 0 ? ["and \(omitted) more that cannot be undone"] : [])
+    }
+
+    /// The last line of a refusal, which names the ways on; nil if all can be undone.
+    static func advice(_ verdict: Verdict) -> String? {
+        if let ambiguity = verdict.threadAmbiguity { return "nothing is undone: \(ambiguity)" }
+        let restore =
+            "get the table as it was before the accident from a backup, with kingbus-ctl restore --before GTID (docs/recovery.md)"
+        return switch verdict.outcome {
+        case .reversible: nil
+        case .undecidable: "nothing is undone: give what the lines above ask for, such as --schema or --old-schema; or \(restore)"
+        case .irreversible:
+            "nothing is undone: to undo the rest, leave these changes out with --exclude-gtid or --exclude-table; to get their rows back, "
+                + restore
+        }
+    }
+
+    static func text(_ verdict: Verdict) -> String {
+        var lines = ["\(verdict.outcome.rawValue): \(verdict.transactionCount) transactions, \(verdict.rowEventCount) row events"]
+        lines += verdict.warnings.map { "warning: \($0)" }
+        lines += Self.lines(verdict)
+        return lines.joined(separator: "\n")
+    }
+
+    static func json(_ verdict: Verdict) -> String {
+        var sink = ByteSink(capacity: 1 << 12)
+        sink.append("{\"verdict\":")
+        sink.append(jsonString: "\(verdict.outcome)")
+        sink.append(",\"transactions\":")
+        sink.append(decimal: verdict.transactionCount)
+        sink.append(",\"row_events\":")
+        sink.append(decimal: verdict.rowEventCount)
+        sink.append(",\"blocker_count\":")
+        sink.append(decimal: verdict.blockerCount)
+        sink.append(",\"blockers\":[")
+        for (index, blocker) in verdict.blockers.enumerated() {
+            sink.append(index == 0 ? "{\"gtid\":" : ",{\"gtid\":")
+            if let gtid = blocker.gtid { sink.append(jsonString: gtid) } else { sink.append("null") }
+            sink.append(",\"file\":")
+            sink.append(jsonString: blocker.file)
+            sink.append(",\"position\":")
+            sink.append(decimal: blocker.position)
+            sink.append(",\"reason\":")
+            sink.append(jsonString: blocker.reason)
+            sink.append(",\"needs_schema\":")
+            sink.append(blocker.needsSchema ? "true}" : "false}")
+        }
+        sink.append("],\"warnings\":[")
+        for (index, warning) in verdict.warnings.enumerated() {
+            if index > 0 { sink.append(",") }
+            sink.append(jsonString: warning)
+        }
+        sink.append("]}")
+        return sink.string
+    }
+}

@@ -1,0 +1,123 @@
+import BinlogInput
+import Common
+import MySQLWire
+import Terminal
+
+/// `--repair`: undoes a plan column by column, while other sessions write to the same rows.
+///
+///     let repair = try RepairRun(undo, plan, on: target, settings, logLine: logLine)
+///     guard repair.obstacles.isEmpty else { … }
+///     print(try repair.preview(), try repair.run())
+final class RepairRun {
+    private let undo: UndoEngine
+    private let plan: Plan
+    private let context: RepairParts.Context
+    private let replicas: ReplicaLag
+    /// The transactions of ``run()``; nil before it has begun to write.
+    private(set) var commits: OwnCommits?
+
+    /// Why nothing can be repaired; one line for each table.
+    var obstacles: [String] { context.tables.obstacles.map(\.text) }
+    /// The tables whose rows are written by BINLOG statements, so that no trigger fires.
+    var triggeredTables: [TableName] { context.tables.triggered }
+
+    /// Whether inserted rows are deleted.
+    var deletesRows: Bool { context.summary.statements.values.contains { $0.contains("DELETE") } }
+
+    /// Asks the target about the tables, and reads the later changes of their rows from the log. It changes nothing.
+    init(
+        _ undo: UndoEngine, _ plan: Plan, on target: Target, _ settings: RepairSettings, logLine: @escaping (LogLevel, String) -> Void
+    ) throws(ToolError) {
+        // With a filter, the server would still remember the rows as repaired.
+        guard !plan.takesRunBack || undo.rows.isEmpty else {
+            throw ToolError(
+                .usage, file: "--gtid", "it names transactions of an earlier repair, which can only be taken back whole",
+                hint: "leave out the filters for tables and rows")
+        }
+        let summary = try undo.summary(plan)
+        let names = try undo.names(in: plan)
+        var tables = try TargetTables(summary, of: plan, on: target)
+        tables.guardsForeignKeys = true
+        if !undo.trustsValues {
+            for reason in try HistoryCheck(undo, plan, summary, tables, on: target).obstaclesToRepair(names) { tables.block(reason) }
+        }
+        let later = try Self.laterChanges(undo, plan, tables, names, on: target)
+        self.undo = undo
+        self.plan = plan
+        replicas = try ReplicaLag(settings.replicas, passwordFile: undo.passwordFile, logLine: logLine)
+        context = RepairParts.Context(
+            target: target, settings: settings, tables: tables, summary: summary, names: names, later: later.changes, places: later.places,
+            temporaryFolder: undo.temporaryFolder, logLine: logLine)
+    }
+
+    private static func laterChanges(
+        _ undo: UndoEngine, _ plan: Plan, _ tables: TargetTables, _ names: TransactionNames, on target: Target
+    ) throws(ToolError) -> (changes: LaterChanges, places: TransactionNames.Places) {
+        var (unfiltered, kept) = (undo, plan)
+        unfiltered.rows = RowFilter()
+        // The filters for rows also keep changes inside the selected transactions.
+        let keepsSelected = undo.rows.selectsRows
+        kept.units = plan.keptUnits + (keepsSelected ? plan.units : [])
+        let keptNames = try unfiltered.names(in: kept)
+        // An entry for the row, one for its key, and one for each column; twice if the key changes, and again if a selected change has changed it.
+        var capacity: UInt64 = 0
+        try unfiltered.walk(kept, ChangeOutput(tables.tables) { _, columns in capacity += 4 * UInt64(5 + columns.count) })
+        let later = try LaterChanges(capacity: capacity, in: undo.temporaryFolder)
+        if keepsSelected {
+            try undo.walk(
+                plan,
+                ChangeOutput(tables.tables) { (change, _) throws(ToolError) in try later.select(change, at: change.source.place?.order ?? 0)
+                })
+        }
+        let memory = try UndoMemory(of: TransactionNames(), later: keptNames, on: target, temporaryFolder: undo.temporaryFolder)
+        let output = ChangeOutput(tables.tables) { (change, columns) throws(ToolError) in
+            // A change that was undone is not in the way of an earlier one.
+            if !memory.isEmpty, try memory.take(change.digest, of: TransactionNames.digest(keptNames[change.source.transaction])) { return }
+            try later.keep(change, columns: columns, at: change.source.place?.order ?? 0)
+        }
+        try unfiltered.walk(kept, output)
+        return (later, TransactionNames.Places([keptNames]))
+    }
+
+    /// Reads the rows without locks. It does not foresee unique keys, foreign keys, and changes of rows without a key.
+    func preview() throws(ToolError) -> RepairCounts {
+        try context.target.beginUndoing(isExclusive: false)
+        return try pass(memory(), writing: nil)
+    }
+
+    /// Repairs the rows that no earlier run has repaired. After an error, the parts that were committed stay.
+    func run() throws(ToolError) -> RepairCounts {
+        let (target, settings) = (context.target, context.settings)
+        guard context.names.count > 0 else { return RepairCounts() }
+        let first = context.names[UInt64(context.names.count)]
+        let conflicts = try ConflictFile(
+            path: settings.conflictsPath, stem: "undo-\(first.split { $0 == ":" || $0 == "-" }.last ?? "")",
+            temporaryFolder: undo.temporaryFolder)
+        try target.beginUndoing(isExclusive: true)
+        let memory = try memory()
+        let lockSeconds = try target.query("SELECT @@SESSION.innodb_lock_wait_timeout").text(row: 0, column: 0).flatMap { UInt64($0) } ?? 0
+        if settings.partRows != nil { try target.query("SET @@SESSION.innodb_lock_wait_timeout=1") }
+        let progress = try RunProgress.begin(context.summary.repairRun, transactions: 0, inputs: plan.inputs.map(\.path), on: target)
+        if let warning = target.filterWarning() { context.logLine(.warning, warning) }
+        try context.tables.announceRowEvents(of: plan, on: target)
+        let commits = try OwnCommits(on: target)
+        self.commits = commits
+        let writing = RepairParts.Writing(
+            progress: progress, conflicts: conflicts, replicas: replicas, commits: commits, lockSeconds: lockSeconds)
+        do { return try pass(memory, writing: writing) } catch {
+            var error = error
+            if error.code == .unreachable { error.hint = "run the same command again to continue; after a failover, with the new primary" }
+            throw error
+        }
+    }
+
+    private func memory() throws(ToolError) -> UndoMemory {
+        try UndoMemory(of: context.names, on: context.target, temporaryFolder: undo.temporaryFolder)
+    }
+
+    private func pass(_ memory: UndoMemory, writing: RepairParts.Writing?) throws(ToolError) -> RepairCounts {
+        let parts = try RepairParts(context, memory, writing: writing)
+        try undo.walk(plan, ApplyOutput(parts, context.tables, context.summary))
+        return parts.counts
+    }
+}

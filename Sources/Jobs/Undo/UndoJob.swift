@@ -1,0 +1,181 @@
+import BinlogInput
+import Common
+import MySQLClient
+import Terminal
+
+/// Undoes the row changes of a binlog: all that `flashback` does after it has read its command line.
+///
+///     var job = UndoJob(UndoEngine(.apply), inputs: ["binlog.000012"])
+///     job.target = TargetSettings(url: "mysql://admin@db1")
+///     let outcome = try job.run()
+///
+/// `Plan` finds what is to be undone, and `Reversal` reads it backwards. `Output`, `Apply`, `Repair`, `Verify` and `Rewind` do the work of
+/// the modes.
+package struct UndoJob {
+    /// How the job has ended. It has printed the reasons.
+    package enum Outcome: Hashable, Sendable {
+        case done
+        /// The user has answered no.
+        case declined
+        case irreversible
+        /// The definitions of tables are needed to decide.
+        case undecidable
+        /// A repair has left some rows for the user's decision.
+        case conflicts
+
+        init(_ outcome: Verdict.Outcome) { self = outcome == .reversible ? .done : outcome == .irreversible ? .irreversible : .undecidable }
+    }
+
+    package var engine: UndoEngine
+    /// Files, folders and URLs. A repair without inputs reads its target.
+    let inputs: [String]
+    /// It must be set exactly if the mode has a target.
+    package var target: TargetSettings?
+    package var repairSettings = RepairSettings()
+    /// The file for SQL or a binlog; nil for stdout.
+    package var outputFile: String?
+    /// Whether ``UndoMode/check`` prints JSON.
+    package var printsJSON = false
+    /// The dump or server with the tables of today, and that with the tables at the beginning of the inputs.
+    package var schema: String?
+    package var oldSchema: String?
+    /// Whether a table of ``oldSchema`` is also used if it equals that of today.
+    package var trustsOldSchema = false
+    /// For `--not-in`: asks for the transactions that are kept. All others must be the last ones of the binlog.
+    package var keptTransactions: (() throws(ToolError) -> (gtids: GTIDSet, warnings: [String]))?
+    /// The command line without the program's name. A repair prints it in the form that continues the run.
+    package var arguments: [String] = []
+    /// Whether the times in ``arguments`` mean other times later.
+    package var hasRelativeTimes = false
+    package var isDryRun = false
+    package var isConfirmed = false
+    /// The lowest level of the messages on stderr. Errors are always printed.
+    package var logLevel = LogLevel.notice
+
+    var mode: UndoMode { engine.mode }
+
+    package init(_ engine: UndoEngine, inputs: [String]) {
+        self.engine = engine
+        self.inputs = inputs
+    }
+
+    /// Does the work of the mode.
+    ///
+    /// - Throws: if an input or the target cannot be used; `conflict` if rows are not as expected, except in a repair.
+    package func run() throws(ToolError) -> Outcome {
+        guard let target else { return try run(on: nil) }
+        if mode.isRewind { return try rewind(target) }
+        let server = try connect(to: target, isLogged: target.isLogged)
+        if mode.changesRows, target.isLogged, !isDryRun { try server.checkIsPrimary() }
+        return mode == .repair ? try repair(on: server) : try run(on: server)
+    }
+
+    private func connect(to target: TargetSettings, isLogged: Bool) throws(ToolError) -> Target {
+        try Target(target.url, uuid: target.uuid, passwordFile: engine.passwordFile, isLogged: isLogged, writerZone: engine.writerZone) {
+            logLine(.warning, $0)
+        }
+    }
+
+    /// The work with the definitions of tables, for one examination of the inputs.
+    func prepared(_ undo: UndoEngine, for server: Target?) throws(ToolError) -> UndoEngine {
+        var undo = undo
+        undo.server = server
+        undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
+            LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
+        }
+        if let server, mode.isOnline { undo.rememberedRuns = try RunProgress.remembered(on: server) }
+        if let schema { undo.schema = try read(schema: schema, undo.rewrite) }
+        if let oldSchema { undo.schema?.former = try read(schema: oldSchema, undo.rewrite) }
+        undo.schema?.trustsFormer = trustsOldSchema
+        return undo
+    }
+
+    /// Checks, writes, applies or verifies.
+    private func run(on server: Target?) throws(ToolError) -> Outcome {
+        var undo = engine
+        if let server, mode == .apply { undo.runs = try RunProgress.all(on: server) }
+        if let kept = try keptTransactions?() {
+            undo.transactions.excluded = kept.gtids
+            undo.mustBeTail = true
+            undo.warnings += kept.warnings
+        }
+        let isEverything =
+            !engine.selectsTransactions && engine.transactions.isEmpty && engine.rows.isEmpty && keptTransactions == nil
+        undo = try prepared(undo, for: server)
+        // Obstacles to SQL output, such as triggers, do not prevent a comparison.
+        if mode.comparesRows { undo.output = .binlog }
+        let (plan, verdict) = try undo.examine(inputs)
+        logLine(verdict)
+        if mode != .check, let advice = VerdictText.advice(verdict) { logLine(.error, advice) }
+        guard verdict.outcome == .reversible else { return Outcome(verdict.outcome) }
+        guard let server else {
+            if mode != .check { try undo.write(plan, to: outputFile) }
+            return .done
+        }
+        if mode == .apply, try announce(plan, undo), isEverything, !isConfirmed, !isDryRun, Console.isInteractive {
+            logLine(.error, "there is no filter, so all row changes in the inputs are undone; --gtid selects some, and --repair lists them")
+            guard Console.confirms() else { return declined() }
+        }
+        return Outcome(try work(undo, plan, on: server))
+    }
+
+    /// Prints how many rows of which tables are selected.
+    ///
+    /// - Returns: Whether there are any.
+    private func announce(_ plan: Plan, _ undo: UndoEngine) throws(ToolError) -> Bool {
+        var counts: [TableName: UInt64] = [:]
+        try undo.walk(plan, CandidateOutput { for change in $0.changes { counts[change.kind.table, default: 0] += change.rowCount } })
+        let tables = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { "\($0.value.counting("row")) of \($0.key.quoted)" }
+        if !tables.isEmpty { logLine(.notice, "selected to be undone: \(tables.joined(separator: ", "))") }
+        return !tables.isEmpty
+    }
+
+    /// Reports that the user has answered no.
+    func declined() -> Outcome {
+        logLine(.error, "nothing was changed")
+        return .declined
+    }
+
+    private func read(schema source: String, _ rewrite: DatabaseRewrite) throws(ToolError) -> SchemaStore {
+        try SchemaStore(source, passwordFile: engine.passwordFile, tool: "flashback", rewrite: rewrite) { [logLevel] line in
+            LogLevel.warning.logLine(line.onOneLine, tool: "flashback", threshold: logLevel)
+        }
+    }
+
+    private func rewind(_ target: TargetSettings) throws(ToolError) -> Outcome {
+        var rewind = try Rewind(engine, logLine: logLine) { (isLogged) throws(ToolError) in
+            let server = try connect(to: target, isLogged: isLogged)
+            if let id = target.nodeSession { try server.checkSession(id) }
+            return server
+        }
+        guard let refusal = try rewind.run(inputs) else { return .done }
+        logLine(.error, refusal.text)
+        return .irreversible
+    }
+
+    /// Undoes changes on a server, or compares its rows.
+    private func work(_ undo: UndoEngine, _ plan: Plan, on server: Target) throws(ToolError) -> Verdict.Outcome {
+        let obstacles: [String]
+        var isUndecided = false
+        if mode == .apply || mode == .verifyUndone { try undo.checkSelection() }
+        if mode == .apply {
+            obstacles = try undo.apply(plan, on: server, isDryRun: isDryRun, logLine: logLine)
+        } else {
+            (obstacles, isUndecided) = try undo.verify(
+                plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
+        }
+        for line in obstacles { logLine(.error, line) }
+        return obstacles.isEmpty ? .reversible : isUndecided ? .undecidable : .irreversible
+    }
+
+    func logLine(_ verdict: Verdict) {
+        if mode == .check { return print(printsJSON ? VerdictText.json(verdict) : VerdictText.text(verdict)) }
+        for warning in verdict.warnings { logLine(.warning, warning) }
+        for line in VerdictText.lines(verdict) { logLine(.error, line) }
+    }
+
+    /// Writes a line to stderr, if ``logLevel`` allows it.
+    package func logLine(_ level: LogLevel, _ line: String) {
+        level.logLine(line, tool: "flashback", threshold: level == .error ? .error : logLevel)
+    }
+}

@@ -1,0 +1,153 @@
+import ArgumentParser
+import Common
+import MySQLWire
+import Undo
+
+/// The options for a server on which changes are undone or compared.
+struct TargetOptions: ParsableArguments {
+    enum ConflictAction: String, ExpressibleByArgument, CaseIterable { case skip, overwrite }
+
+    /// The value of `--part-rows`.
+    struct PartRows: ExpressibleByArgument {
+        /// At least 1; nil for all rows.
+        let count: Int?
+
+        init?(argument: String) {
+            count = Int(argument)
+            guard argument == "all" || count ?? 0 > 0 else { return nil }
+        }
+    }
+
+    @Option(
+        help: ArgumentHelp(
+            "Repair an accident on this server, mysql://user@host:port, while the application goes on: list the selected transactions, "
+                + "ask, and put back the columns that they changed. Later changes stay.", valueName: "URL"))
+    var repair: String?
+
+    @Flag(help: "With --repair or --apply: do not ask.")
+    var yes = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: skip or overwrite rows whose wrong values were changed since. --apply with this option means --repair --yes. "
+                + "(default: skip)", valueName: "action"))
+    var onConflict: ConflictAction?
+
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: list skipped and overwritten rows in this new file, as JSON lines. (default: a file in the current folder)",
+            valueName: "file"), completion: .file())
+    var conflicts: String?
+
+    @Option(
+        help: ArgumentHelp("With --repair: commit after at most this many rows; all for one transaction. (default: 5000)", valueName: "n"))
+    var partRows: PartRows?
+
+    @Option(help: ArgumentHelp("With --repair: pause while this replica lags more than 5 seconds. May be repeated.", valueName: "URL"))
+    var replica: [String] = []
+
+    @Flag(
+        help: ArgumentHelp(
+            "With --repair: go on if the server's binlog does not show what has happened to the rows since, as after a TRUNCATE or another "
+                + "statement without row images, or on a copy. Their present values then decide."))
+    var trustValues = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Undo the changes on this server, mysql://user@host:port, one transaction at a time. Each is committed only if its rows have "
+                + "their old values again. If this is interrupted, the same command "
+                + "continues it. The server keeps the progress in its database kingbus_flashback, which can be dropped when everything is "
+                + "undone.",
+            valueName: "URL"))
+    var apply: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Compare the rows on this server with their values after the last change, and print those that differ.", valueName: "URL"))
+    var verify: String?
+
+    @Flag(help: "With --verify: compare the rows with their values before the first change, to check an undoing by SQL or a binlog.")
+    var undone = false
+
+    @Flag(help: "With --repair: only print the list and the plan. With --apply: undo everything in one transaction, and roll it back.")
+    var dryRun = false
+
+    @Flag(
+        help: ArgumentHelp(
+            "With --repair or --apply: keep the undoing out of the binary log, so that no replica gets it. The progress is then in "
+                + "kingbus_flashback_local."))
+    var disableLogBin = false
+
+    @Flag(
+        help: ArgumentHelp(
+            "With --apply, --disable-log-bin and --gtid: undo the last transactions of a MySQL server also if they have triggers, or prepare "
+                + "or end XA transactions. A node does this for a former primary."))
+    var rewind = false
+
+    @Option(help: ArgumentHelp("With --repair, --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
+    var targetUuid: String?
+
+    /// For a node. It may have been paused, so that the next leader has ended its session and made the server the primary again.
+    @Option(help: ArgumentHelp("With --rewind: refuse to begin unless this session still holds the nodes' lock.", visibility: .private))
+    var whileSession: UInt64?
+
+    /// The server's URL.
+    var url: String? { repair ?? apply ?? verify }
+    /// Whether the work begins without a question. `--apply --on-conflict` means `--repair --yes`.
+    var isConfirmed: Bool { yes || apply != nil && mode == .repair }
+
+    /// Nil without a server.
+    var mode: UndoMode? {
+        if repair != nil || apply != nil && onConflict != nil { return .repair }
+        // A node has checked the later transactions itself. It knows which of them it has undone before, or will undo next.
+        if apply != nil { return rewind ? .rewind(whileSession == nil ? .lastTransactions : .selectedTransactions) : .apply }
+        return verify == nil ? nil : undone ? .verifyUndone : .verify
+    }
+
+    /// Nil without a server.
+    var settings: TargetSettings? {
+        guard let url else { return nil }
+        var settings = TargetSettings(url: url)
+        settings.uuid = targetUuid
+        settings.isLogged = !disableLogBin
+        settings.nodeSession = whileSession
+        return settings
+    }
+
+    var repairSettings: RepairSettings {
+        var settings = RepairSettings()
+        if let partRows { settings.partRows = partRows.count }
+        settings.overwrites = onConflict == .overwrite
+        settings.conflictsPath = conflicts
+        settings.replicas = replica
+        return settings
+    }
+
+    /// The options that are given and that the mode does not have, each with the modes that have it.
+    private var misplacedOptions: [(option: String, modes: String)] {
+        func only(for modes: String, _ isInMode: Bool, _ isGiven: KeyValuePairs<String, Bool>) -> [(option: String, modes: String)] {
+            isInMode ? [] : isGiven.filter(\.value).map { ($0.key, modes) }
+        }
+        var found = only(
+            for: "--repair and --apply", mode?.changesRows == true,
+            ["--dry-run": dryRun, "--disable-log-bin": disableLogBin, "--yes": yes, "--on-conflict": onConflict != nil])
+        found += only(
+            for: "--repair", mode == .repair,
+            ["--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty, "--trust-values": trustValues])
+        found += only(for: "--verify", mode == .verifyUndone, ["--undone": undone])
+        found += only(for: "--apply, without --on-conflict", mode != .repair, ["--rewind": rewind])
+        return found
+    }
+
+    func validate() throws {
+        guard [repair, apply, verify].count(where: { $0 != nil }) <= 1 else {
+            throw ValidationError("--repair, --apply and --verify cannot be combined")
+        }
+        if let (option, modes) = misplacedOptions.first { throw ValidationError("\(option) is only for \(modes)") }
+        guard !rewind || disableLogBin && !dryRun else { throw ValidationError("--rewind needs --disable-log-bin, and has no --dry-run") }
+        guard targetUuid == nil || mode != nil else { throw ValidationError("--target-uuid is only for --repair, --apply and --verify") }
+        for url in [url].compactMap(\.self) + replica {
+            do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }
+        }
+    }
+}
