@@ -89,7 +89,7 @@ import Testing
 
     @Test("the error for a wrong size or time shows a right one", arguments: ["--retain-bytes", "--retain-age", "--segment-size"])
     func wrongAmount(option: String) {
-        let error = #expect(throws: (any Error).self) { try RetentionCommand.Set.parse([option, "500G"]) }
+        let error = #expect(throws: (any Error).self) { try RetentionCommand.Set.parse([option, "500X"]) }
         let message = error.map { RetentionCommand.Set.message(for: $0) } ?? ""
         #expect(message.contains(option == "--retain-age" ? "12h" : "500GiB"))
     }

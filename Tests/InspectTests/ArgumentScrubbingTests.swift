@@ -25,4 +25,17 @@ import Testing
             #expect(password(text) == nil, "\(text)")
         }
     }
+
+    @Test(arguments: [
+        ("mysql://root:root@db1?sslmode=required", "mysql://root:***@db1?sslmode=required"),
+        ("jdbc:mysql://root:a@b/c  'd@db1", "jdbc:mysql://root:***@db1"),
+        ("mysql://a:one@db1,mysql://b:two@db2", "mysql://a:***@db1,mysql://b:***@db2"),
+        ("root:secret@tcp(db1:3306)", "root:***@tcp(db1:3306)"),
+        ("mysql://db1?user=root&password=secret", "mysql://db1?user=root&password=***"),
+        ("--password=secret", "--password=***"), ("-psecret", "-p"),
+        ("mysql://root@db1:3306", "mysql://root@db1:3306"), ("at='10:00' AND mail='a@b'", "at='10:00' AND mail='a@b'"),
+    ])
+    func `a usage error repeats an argument without its password`(argument: String, shown: String) {
+        #expect(UsageText(arguments: [argument]).withoutPasswords("Unexpected '\(argument)'") == "Unexpected '\(shown)'")
+    }
 }

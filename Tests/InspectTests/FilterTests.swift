@@ -170,11 +170,4 @@ import Testing
         }
         #expect(throws: TimeText.ParseError.self) { try TimeText(timeZone: "Nowhere/Land") }
     }
-
-    @Test(
-        "text that a shell would split is quoted",
-        arguments: [("a.b-c", "a.b-c"), ("id=42", "'id=42'"), ("it's", "'it'\\''s'"), ("", "''")])
-    func shell(text: String, quoted: String) {
-        #expect(Printer.shellQuoted(text) == quoted)
-    }
 }

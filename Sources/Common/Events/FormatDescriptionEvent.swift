@@ -11,7 +11,6 @@ public struct FormatDescriptionEvent: Hashable, Sendable {
     private static let serverVersionByteCount = 50
     private static let serverVersionOffset = EventHeader.byteCount + 2
     private static let createdOffset = serverVersionOffset + serverVersionByteCount
-    private static let postHeaderLengthsOffset = createdOffset + 5
 
     /// The server's version, as `8.4.3`, `5.7.23-log` or `10.11.6-MariaDB`; at most 49 bytes.
     public var serverVersion: String

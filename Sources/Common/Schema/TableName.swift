@@ -9,7 +9,7 @@ package struct TableName: Hashable, Comparable, Sendable {
     }
 
     /// For messages, and for SQL.
-    package var quoted: String { "`\(database.replacing("`", with: "``"))`.`\(table.replacing("`", with: "``"))`" }
+    package var quoted: String { "\(SQLText.identifier(database)).\(SQLText.identifier(table))" }
 
     package static func < (left: TableName, right: TableName) -> Bool { (left.database, left.table) < (right.database, right.table) }
 

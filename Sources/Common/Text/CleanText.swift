@@ -1,32 +1,4 @@
 extension String {
-    /// The text with `?` for line ends and other control characters, which a terminal should not get.
-    public var onOneLine: String {
-        guard unicodeScalars.contains(where: { isControl(scalar: $0.value) }) else { return self }
-        return String(String.UnicodeScalarView(unicodeScalars.map { isControl(scalar: $0.value) ? "?" : $0 }))
-    }
-}
-
-/// Whether a terminal takes a character as a command: the controls of C0 and C1, and the characters that change the direction of the text
-/// after them.
-@inlinable
-package func isControl(scalar value: UInt32) -> Bool {
-    switch value {
-    case 0..<0x20, 0x7f...0x9f, 0x202a...0x202e, 0x2066...0x2069: true
-    default: false
-    }
-}
-
-/// The character at `offset` of UTF-8 and its number of bytes, if it is beyond ASCII and ``isControl(scalar:)``; nil for other bytes.
-@inline(__always)
-package func control(in bytes: UnsafeRawBufferPointer, at offset: Int) -> (scalar: UInt32, length: Int)? {
-    let first = bytes[offset]
-    guard first == 0xc2 || first == 0xe2, case let length = utf8SequenceLength(bytes, at: offset), length > 0 else { return nil }
-    var scalar = UInt32(first & 0x0f)
-    for index in 1..<length { scalar = scalar << 6 | UInt32(bytes[offset + index] & 0x3f) }
-    return isControl(scalar: scalar) ? (scalar, length) : nil
-}
-
-extension String {
     /// This message, followed by a hint on what to do. In tools, the hint is a phrase after a semicolon; in nodes, it is a new sentence.
     ///
     /// - Parameter hint: empty if the message says everything.

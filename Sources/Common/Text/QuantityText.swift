@@ -1,27 +1,49 @@
 /// Sizes and durations as people write them.
 public enum QuantityText {
-    /// Bytes of `64MiB`, `1GB`, `512`; nil for other text.
+    /// Bytes of `64MiB`, `1GB`, `1.5 TiB`, `100Gi`, `100G`, `512`, rounded down; nil for other text.
+    ///
+    /// `KB` to `TB` are powers of 1000. The other units are powers of 1024, as `G` is in my.cnf.
     public static func bytes(_ text: String) -> UInt64? {
-        let units: [(String, UInt64)] = [
-            ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40), ("KB", 1000), ("MB", 1_000_000), ("GB", 1_000_000_000),
-            ("TB", 1_000_000_000_000), ("B", 1), ("", 1),
-        ]
-        for (suffix, factor) in units where text.lowercased().hasSuffix(suffix.lowercased()) {
-            let digits = text.dropLast(suffix.count)
-            if let number = UInt64(digits), !number.multipliedReportingOverflow(by: factor).overflow { return number * factor }
-        }
-        return nil
+        guard let match = text.wholeMatch(of: /\+?([0-9]+(?:\.[0-9]+)?)(?: ?([A-Za-z]+))?/), let unit = bytes(ofUnit: match.2 ?? "B")
+        else { return nil }
+        return unit == 1 ? UInt64(match.1) : product(of: match.1, and: unit)
     }
 
-    /// Nanoseconds of `100ms`, `5s`, `90min`, `1h30m`, `2 hours`, `7d`, `2y`; nil for other text. A year has 365 days.
+    private static func bytes(ofUnit name: Substring) -> UInt64? {
+        // A small m could mean minutes.
+        if name == "m" { return nil }
+        return switch name.lowercased() {
+        case "b": 1
+        case "k", "ki", "kib": 1 << 10
+        case "m", "mi", "mib": 1 << 20
+        case "g", "gi", "gib": 1 << 30
+        case "t", "ti", "tib": 1 << 40
+        case "kb": 1000
+        case "mb": 1_000_000
+        case "gb": 1_000_000_000
+        case "tb": 1_000_000_000_000
+        default: nil
+        }
+    }
+
+    /// A decimal number times a unit below 2^60, rounded down; nil if that is too large. With a `Double`, `4.1m` would be 245 seconds.
+    private static func product(of number: Substring, and unit: UInt64) -> UInt64? {
+        let digits = number.prefix { $0 != "." }
+        guard let whole = UInt64(digits)?.multipliedReportingOverflow(by: unit), !whole.overflow else { return nil }
+        var fraction: UInt64 = 0
+        for digit in number.utf8.dropFirst(digits.count + 1).reversed() { fraction = (fraction + UInt64(digit & 0x0f) * unit) / 10 }
+        let sum = whole.partialValue.addingReportingOverflow(fraction)
+        return sum.overflow ? nil : sum.partialValue
+    }
+
+    /// Nanoseconds of `100ms`, `5s`, `90min`, `1h30m`, `1.5h`, `2 hours`, `7d`, `2y`; nil for other text. A year has 365 days.
     public static func nanoseconds(_ text: String) -> Int64? {
         guard let parts = durationParts(text) else { return nil }
         var total: Int64 = 0
         for part in parts {
-            guard let amount = Int64(part.amount) else { return nil }
-            let (product, isTooLong) = amount.multipliedReportingOverflow(by: part.unit)
-            let (sum, isTooMuch) = total.addingReportingOverflow(product)
-            if isTooLong || isTooMuch { return nil }
+            guard let amount = product(of: part.amount, and: UInt64(part.unit)).flatMap({ Int64(exactly: $0) }) else { return nil }
+            let (sum, isTooLong) = total.addingReportingOverflow(amount)
+            if isTooLong { return nil }
             total = sum
         }
         return total
@@ -36,7 +58,7 @@ public enum QuantityText {
         return seconds == 0 ? "0s" : parts.filter { $0.0 > 0 }.map { "\($0)\($1)" }.joined()
     }
 
-    /// Seconds of the same spans. Here, numbers may have decimals: `1.5h`. Nil for other text.
+    /// Seconds of the same spans, with their fraction; nil for other text.
     public static func fractionalSeconds(_ text: String) -> Double? {
         durationParts(text)?.reduce(0) { $0 + (Double($1.amount) ?? .nan) * (Double($1.unit) / 1e9) }
     }

@@ -1,3 +1,4 @@
+import Common
 import HTTPTypes
 import Hummingbird
 import NodeBase
@@ -9,7 +10,7 @@ extension ChangeOrigin {
         self.init(request: "\(request.method.rawValue) \(request.uri.path)")
         address = context.address
         token = context.token
-        user = request.headers[.from].map { LineLogHandler.onOneLine($0, upTo: Self.maxUserBytes) }
+        user = request.headers[.from].map { TerminalText.escaped($0, upTo: Self.maxUserBytes) }
     }
 
     /// Carries out a change that comes from this request.

@@ -72,7 +72,7 @@ extension Failover {
         try await visit(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
             try target.confirm()
-            try session.giveAway(gtids, within: .seconds(1))
+            try session.cover(gtids, within: .seconds(1))
             // The session cannot run another statement with the GTID of its last transaction.
             try session.run("SET SESSION gtid_next = AUTOMATIC")
             return gtids.intersection(try session.gtidSet("gtid_executed"))

@@ -25,7 +25,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     /// The address that is used now.
     private var target: HostPort
     /// Whether `target` is the address that the member itself has given.
-    private var isTold = false
+    private var usesAdvertisedAddress = false
     private let owner: Peers
     private(set) var connection: OutboundPeer?
     /// Whether the member has accepted this node on the current connection.
@@ -41,7 +41,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     /// Whether the current connection ends because the member has refused this node.
     private var isRefused = false
     /// Whether the member gets its first entry on the current connection.
-    private var isFounding = false
+    private var isSendingFirstEntry = false
     /// The last reason that was logged for each address.
     private var logged: [HostPort: (reason: String, level: Logger.Level)] = [:]
 
@@ -62,7 +62,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
 
     /// The member's new address, and since when it is used; nil if the member is at the address that the cluster knows.
     var moved: Peers.Moved? {
-        isUp && isTold && target != address ? Peers.Moved(id: id, address: target, since: upSince) : nil
+        isUp && usesAdvertisedAddress && target != address ? Peers.Moved(id: id, address: target, since: upSince) : nil
     }
 
     /// Takes over the member's data from the cluster. An open connection stays open, even if the address is another one.
@@ -92,7 +92,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     private func dial() {
         guard !isStopped else { return }
         isRefused = false
-        isFounding = false
+        isSendingFirstEntry = false
         let expected = PeerIdentity(name: member.name, incarnation: member.incarnation)
         let peer = OutboundPeer(hello: PeerHello(owner.local, expected: expected), address: target, catalog: owner.catalog)
         connection = peer
@@ -111,7 +111,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
         }
     }
 
-    private var toldAddress: HostPort? {
+    private var advertisedAddress: HostPort? {
         owner.inbound[id]?.hello.flatMap { HostPort(parsing: $0.peer) }.flatMap { $0.isWildcard ? nil : $0 }
     }
 
@@ -122,9 +122,9 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
             return peer.end(refusal)
         }
         // An empty member accepts the connection first, and then reports whether it takes the first entry. Keep the last reason until then.
-        let beginsFounding =
-            answer.refusal == nil && !isFounding && owner.local.clusterID != nil && answer.hello?.clusterID == nil
-        if !beginsFounding { refusal = answer.refusal }
+        let needsFirstEntry =
+            answer.refusal == nil && !isSendingFirstEntry && owner.local.clusterID != nil && answer.hello?.clusterID == nil
+        if !needsFirstEntry { refusal = answer.refusal }
         isRefused = answer.refusal != nil
         if let refusal = answer.refusal {
             if refusal.code == .olderCopy { owner.handlers.outdated(refusal) }
@@ -132,7 +132,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
             return peer.end(refusal)
         }
         // The second answer confirms that the member has the first entry. This connection is not used for anything else.
-        if isFounding || beginsFounding { return found(peer) }
+        if isSendingFirstEntry || needsFirstEntry { return sendFirstEntry(to: peer) }
         isUp = true
         upSince = owner.loop.now
         downSince = nil
@@ -143,14 +143,14 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     }
 
     /// Sends the cluster's first entry to a member with an empty data directory. The member then starts, and gets a new connection.
-    private func found(_ peer: OutboundPeer) {
-        guard !isFounding else {
+    private func sendFirstEntry(to peer: OutboundPeer) {
+        guard !isSendingFirstEntry else {
             owner.logger.info("\(member.name) has taken the cluster's first entry")
             let reason = PeerError(.wait, "\(member.name) starts")
             logged[target] = (reason.message, .warning)
             return peer.end(reason)
         }
-        isFounding = true
+        isSendingFirstEntry = true
         owner.loop.assumeIsolated().scheduleTask(in: Peers.foundingTimeout) { [weak peer] in
             peer?.end(PeerError(.timeout, "the first entry was not stored in time"))
         }
@@ -175,9 +175,9 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
         if wasUp {
             downSince = owner.loop.now
         } else {
-            let told = isTold ? nil : toldAddress
-            isTold = told != nil
-            target = told ?? address
+            let advertised = usesAdvertisedAddress ? nil : advertisedAddress
+            usesAdvertisedAddress = advertised != nil
+            target = advertised ?? address
         }
         owner.dialersChanged()
         // If a connection breaks soon after it was opened, wait longer before the next attempt.

@@ -14,7 +14,8 @@ package enum LogLevel: String, CaseIterable, Sendable {
     ///   - tool: the name of the command, with which the line begins.
     ///   - threshold: the value of `--log-level`.
     package func logLine(_ message: @autoclosure () -> String, tool: String, threshold: LogLevel) {
-        if severity >= threshold.severity { writeToStandardError("\(tool): \(message().onOneLine)\n") }
+        guard severity >= threshold.severity else { return }
+        writeToStandardError("\(tool): \(UsageText.ofProcess.withoutPasswords(message()).onOneLine)\n")
     }
 }
 

@@ -63,11 +63,11 @@ extension ParsableCommand {
         Glibc.exit(ExitCode.validationFailure.rawValue)
     }
 
-    /// What is wrong with the command line, in one line; nil for other errors.
+    /// What is wrong with the command line, in one line and without passwords; nil for other errors.
     package static func wrongUsage(_ error: any Error) -> String? {
         // If an exit code is thrown, the reason was reported before.
         guard !(error is ExitCode), exitCode(for: error) == .validationFailure else { return nil }
-        let reason = message(for: error).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let reason = UsageText.ofProcess.withoutPasswords(message(for: error)).split(whereSeparator: \.isWhitespace).joined(separator: " ")
         return (reason.hasSuffix(".") ? String(reason.dropLast()) : reason).onOneLine
     }
 }

@@ -95,13 +95,13 @@ extension Printer {
         } else if let offset = transaction.offset {
             scratch.append(text: " --start-position \(offset) --stop-position \(offset + 1)")
         }
-        scratch.append(text: " --table " + Self.shellQuoted(String(decoding: table.textName, as: UTF8.self)))
+        scratch.append(text: " --table " + ShellText.word(String(decoding: table.textName, as: UTF8.self)))
         for condition in options.rows.conditions {
-            scratch.append(text: (condition.isChange ? " --changed " : " --where ") + Self.shellQuoted(condition.text))
+            scratch.append(text: (condition.isChange ? " --changed " : " --where ") + ShellText.word(condition.text))
         }
-        for rule in options.rewrite.rules { scratch.append(text: " --rewrite-db " + Self.shellQuoted(rule)) }
-        for argument in options.inputArguments { scratch.append(text: " " + Self.shellQuoted(argument)) }
-        scratch.append(text: " " + Self.shellQuoted(input))
+        for rule in options.rewrite.rules { scratch.append(text: " --rewrite-db " + ShellText.word(rule)) }
+        for argument in options.inputArguments { scratch.append(text: " " + ShellText.word(argument)) }
+        scratch.append(text: " " + ShellText.word(input))
         endLine()
         sink.append(UInt8(ascii: "\n"))
     }
@@ -115,20 +115,5 @@ extension Printer {
     private mutating func endLine() {
         sink.append(scratch)
         sink.append(UInt8(ascii: "\n"))
-    }
-
-    /// Quotes a word for a shell's command line.
-    static func shellQuoted(_ text: String) -> String {
-        let isPlain =
-            !text.isEmpty
-            && text.utf8.allSatisfy { byte in
-                switch byte {
-                case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"),
-                    UInt8(ascii: "."), UInt8(ascii: "_"), UInt8(ascii: "-"), UInt8(ascii: "/"), UInt8(ascii: ":"), UInt8(ascii: ","):
-                    true
-                default: false
-                }
-            }
-        return isPlain ? text : "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
     }
 }

@@ -32,10 +32,7 @@ struct OptionSources {
             throw NodeError("the configuration file \(path) cannot be read: it is not UTF-8")
         }
         var values: [String: [String]] = [:]
-        let node: Yams.Node?
-        do { node = try Yams.compose(yaml: text) } catch {
-            throw NodeError("the configuration file \(path) is not YAML: \(Self.reason(error))", exitCode: 64)
-        }
+        let node = try Self.parse(text, of: path)
         guard let mapping = node?.mapping else {
             guard node == nil || node?.null != nil else {
                 throw NodeError(
@@ -68,6 +65,36 @@ struct OptionSources {
             }
         }
         file = values
+    }
+
+    /// Takes the place of `*`, so that an alias is read as plain text. It is one of Unicode's private characters.
+    private static let aliasMark: Unicode.Scalar = "\u{e000}"
+
+    /// Yams expands the aliases in a key to compare it with the others, which can take hours for a few nested anchors. So a first pass
+    /// without aliases checks the keys.
+    private static func parse(_ text: String, of path: String) throws -> Yams.Node? {
+        func compose(_ text: String) throws -> Yams.Node? {
+            do { return try Yams.compose(yaml: text) } catch {
+                throw NodeError("the configuration file \(path) is not YAML: \(reason(error))", exitCode: 64)
+            }
+        }
+        if let root = try compose(text.escaping(["*": String(aliasMark)])), let line = lineOfAliasInKey(below: root) {
+            throw NodeError("the key in line \(line) in \(path) has an alias; write the name of an option", exitCode: 64)
+        }
+        return try compose(text)
+    }
+
+    private static func lineOfAliasInKey(below root: Yams.Node) -> Int? {
+        var unchecked = [(node: root, isInKey: false)]
+        while let (node, isInKey) = unchecked.popLast() {
+            if let scalar = node.scalar, scalar.style == .plain, scalar.string.unicodeScalars.first == aliasMark {
+                // An alias needs no space after its colon, so `[*a:1]` has a key, too.
+                if isInKey || scalar.string.utf8.contains(UInt8(ascii: ":")) { return node.mark?.line ?? 1 }
+            }
+            for item in node.sequence ?? [] { unchecked.append((item, isInKey)) }
+            for (key, value) in node.mapping ?? [:] { unchecked += [(key, true), (value, isInKey)] }
+        }
+        return nil
     }
 
     /// What is wrong and where. The library's own text has the whole line, which may contain a password.

@@ -31,7 +31,7 @@ struct InstallCommand: ParsableCommand {
 
     func run() throws {
         do { print(try install(), terminator: "") } catch {
-            writeToStandardError("kingbus-node: \(error)\n")
+            writeToStandardError(UsageText.ofProcess.withoutPasswords("kingbus-node: \(error)\n"))
             throw ExitCode.failure
         }
     }
@@ -95,7 +95,7 @@ struct InstallCommand: ParsableCommand {
 
     private static func quoted(_ value: String) -> String {
         value.wholeMatch(of: /[\w\/][\w\/.,:=-]*\w/) != nil
-            ? value : "\"\(value.replacing("\\", with: "\\\\").replacing("\"", with: "\\\""))\""
+            ? value : "\"\(value.escaping(["\\": "\\\\", "\"": "\\\""]))\""
     }
 
     private func giveToService(_ path: String) throws(NodeError) {

@@ -1,3 +1,4 @@
+import Common
 import Glibc
 import NodeBase
 import NodeConsensus
@@ -42,7 +43,7 @@ final class ServiceManager: Sendable {
     /// - Parameter status: one line for people.
     func report(_ status: String, isReady: Bool) {
         // A line break would begin another field, and the text may come from another node.
-        let status = "STATUS=" + LineLogHandler.onOneLine(status, upTo: Self.maxStatusBytes)
+        let status = "STATUS=" + TerminalText.escaped(status, upTo: Self.maxStatusBytes)
         send(isReady ? "READY=1\n" + status : status)
     }
 

@@ -16,7 +16,7 @@ import Testing
         #expect(try Quantities.bytes(text, option: "x") == bytes)
     }
 
-    @Test(arguments: ["", "MiB", "-1", "1.5GiB", "1 GiB", "99999999999TiB", "18446744073709551616", "x", "1QiB"])
+    @Test(arguments: ["", "MiB", "-1", "1,5GiB", "1.5", "99999999999TiB", "18446744073709551616", "x", "1QiB"])
     func `the error for a wrong size names its option`(text: String) {
         let error = #expect(throws: NodeError.self) { try Quantities.bytes(text, option: "segment-size") }
         #expect(error?.exitCode == 64)
@@ -31,7 +31,7 @@ import Testing
         #expect(try Quantities.nanoseconds(text, option: "x") == nanoseconds)
     }
 
-    @Test(arguments: ["", "5", "-1s", "1.5s", "s", "9999999999999d"]) func `a wrong duration is refused`(text: String) {
+    @Test(arguments: ["", "5", "-1s", "1,5s", "s", "9999999999999d"]) func `a wrong duration is refused`(text: String) {
         #expect(throws: NodeError.self) { try Quantities.nanoseconds(text, option: "x") }
     }
 
@@ -64,6 +64,21 @@ import Testing
         }
         let sources = try OptionSources(environment: ["KINGBUS_UPSTREAM": "mysql://a@x,mysql://b@y"], path: nil, known: [])
         #expect(sources.values("upstream") == ["mysql://a@x", "mysql://b@y"])
+    }
+
+    @Test(arguments: ["? *a\n: 1", "? [*a]\n: 1", "data-dir: {*a : 1}", "data-dir: [*a: 1]"])
+    func `an alias in a key is refused`(text: String) throws {
+        try withFile("name: &a [x]\n\(text)\n") { path in
+            let error = #expect(throws: NodeError.self) { try OptionSources(environment: [:], path: path, known: ["name", "data-dir"]) }
+            #expect(error?.description.contains("an alias") == true)
+        }
+    }
+
+    @Test func `an alias can be a value`() throws {
+        try withFile("name: &a '*x: y'\ndata-dir: *a\n") { path in
+            let sources = try OptionSources(environment: [:], path: path, known: ["name", "data-dir"])
+            #expect(sources.value("data-dir") == "*x: y")
+        }
     }
 
     @Test func `only the upstream can have several values`() throws {
@@ -133,14 +148,14 @@ import Testing
     }
 
     @Test func `a message stays on its line`() {
-        #expect(LineLogHandler.onOneLine("the upstream says: no\r\nway \u{1b}[0m") == "the upstream says: no\\r\\nway \\u{1b}[0m")
-        #expect(LineLogHandler.onOneLine("ä \"quoted\" \\ word") == "ä \"quoted\" \\ word")
+        #expect(TerminalText.escaped("the upstream says: no\r\nway \u{1b}[0m") == "the upstream says: no\\r\\nway \\u{1b}[0m")
+        #expect(TerminalText.escaped("ä \"quoted\" \\ word") == "ä \"quoted\" \\ word")
     }
 
     @Test(arguments: [
         ("abcde", 5, "abcde"), ("abcdef", 5, "ab…"), ("aüü", 4, "a…"), ("\n\n", 4, "\\n\\n"), ("ab\u{1b}cd", 9, "ab…"), ("", 5, ""),
     ])
     func `a text that is too long is cut between characters and escapes`(text: String, maxBytes: Int, expected: String) {
-        #expect(LineLogHandler.onOneLine(text, upTo: maxBytes) == expected)
+        #expect(TerminalText.escaped(text, upTo: maxBytes) == expected)
     }
 }

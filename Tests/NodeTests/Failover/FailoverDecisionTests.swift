@@ -361,7 +361,7 @@ struct FailoverDecisionTests {
                 (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
                 view.facts["db2"]!.channels[0] = ReplicationChannel()
                 view.isPulling = true
-            }, next: .perform(.giveAway(set("db1:11"), of: "db1"), on: "db2")),
+            }, next: .perform(.cover(set("db1:11"), of: "db1"), on: "db2")),
     ])
     func `a new leader continues after each step that it finds in the log`(last: LastStep) {
         #expect(Self.next(Self.view(last.change), last.seen) == last.next)
@@ -405,7 +405,7 @@ struct FailoverDecisionTests {
 
     // MARK: - The former primary
 
-    @Test func `a former primary is fenced, undone, and replicates after its GTIDs are given away`() {
+    @Test func `a former primary is fenced, undone, and replicates after its GTIDs are covered`() {
         var settings = ClusterSettings(segmentSize: 0)
         func view(_ change: (inout ObservedServer) -> Void) -> FailoverDecision.View {
             var view = Self.view {
@@ -431,7 +431,7 @@ struct FailoverDecisionTests {
         _ = settings.setStanding(.undoing, of: "db1")
         #expect(Self.next(view(fence)) == .perform(.undo(Self.set("db1:11")), on: "db1"))
         _ = settings.setStanding(.undone, of: "db1", surplus: Self.set("db1:11"))
-        #expect(Self.next(view(fence)) == .perform(.giveAway(Self.set("db1:11"), of: "db1"), on: "db2"))
+        #expect(Self.next(view(fence)) == .perform(.cover(Self.set("db1:11"), of: "db1"), on: "db2"))
         var last = view(fence)
         last.log = Self.set("db1:1-11")
         last.required = last.log

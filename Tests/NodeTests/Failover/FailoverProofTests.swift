@@ -192,13 +192,13 @@ import Testing
         #expect(isHeld(skipping, "db2"))
     }
 
-    @Test func `a GTID of a replica is given away only if its transaction changes no data`() {
+    @Test func `a GTID of a replica is covered only if its transaction changes no data`() {
         let errant = Self.set("db2:1")
         func action(_ evidence: FailoverDecision.Evidence) -> FailoverDecision.Action {
             next { ($0.facts["db2"]!.executed, $0.evidence["db2"]) = ($0.log.union(errant), evidence) }
         }
         #expect(action(.init()) == .perform(.examine(errant, unprovedReason: "somebody has written to this replica"), on: "db2"))
-        #expect(action(.init(expendable: errant)) == .perform(.giveAway(errant, of: "db2"), on: "db1"))
+        #expect(action(.init(expendable: errant)) == .perform(.cover(errant, of: "db2"), on: "db1"))
     }
 
     @Test func `replicas are left alone while the log lacks transactions that the primary has, too`() {

@@ -183,7 +183,7 @@ import Testing
         }
     }
 
-    @Test func `transactions that were cut are given away, and those that the server still has are undone`() {
+    @Test func `transactions that were cut are covered, and those that the server still has are undone`() {
         let surplus = ServerSamples.set("db1:11-12")
         var view = ServerSamples.overview({ settings in
             _ = settings.closePrimary(of: 1, because: .silence, at: 1)

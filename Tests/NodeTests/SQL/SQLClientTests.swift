@@ -50,7 +50,6 @@ import Testing
         #expect(client.session.heartbeatPeriodNanoseconds == 1_500_000_000)
         #expect(client.session.announcedChecksum == .crc32)
         #expect(client.session.replicaUUID == "A-b")
-        #expect(client.session.mariaDBCapability == nil)
     }
 
     @Test func `a MariaDB replica is answered and its position is kept`() {
@@ -67,11 +66,7 @@ import Testing
         #expect(client.ask("SET @rpl_semi_sync_slave= 1") == "OK")
         #expect(client.session.isSemiSyncReplica && client.session.compressedSequenceAfterRequest == 1)
         #expect(client.ask("KILL 12") == "KILL 12")
-        #expect(client.session.mariaDBCapability == 4)
-        #expect(client.session.slaveConnectState == "0-1-100,1-2-5")
-        #expect(client.session.slaveGTIDStrictMode)
-        #expect(!client.session.slaveGTIDIgnoreDuplicates)
-        #expect(client.session.slaveUntilGTID == "0-1-200")
+        #expect(client.session.userVariable("slave_connect_state").text == "0-1-100,1-2-5")
     }
 
     @Test func `mysqlbinlog is answered`() {

@@ -16,7 +16,7 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case fenceProvesAll
     /// A clean shutdown, which reports all waiting commits, is taken for a crash.
     case trustsShutdown
-    /// What was written to a replica is given away as if it were harmless.
+    /// What was written to a replica is covered as if it were harmless.
     case coversErrantRows
     /// What was written during the undoing counts as undone.
     case countsLaterWrites

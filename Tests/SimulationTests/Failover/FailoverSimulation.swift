@@ -368,7 +368,7 @@ final class FailoverSimulation {
 
     private func perform(_ task: ServerTask, at name: String) {
         guard let server = server(name) else { return }
-        if sabotage == .keepsGTIDs, case .giveAway(let gtids, _) = task {
+        if sabotage == .keepsGTIDs, case .cover(let gtids, _) = task {
             // As if they were there.
             executed.formUnion(gtids)
             return
@@ -662,7 +662,7 @@ final class FailoverSimulation {
 extension ServerTask {
     fileprivate var needsLock: Bool {
         switch self {
-        case .examine, .giveAway: false
+        case .examine, .cover: false
         default: true
         }
     }

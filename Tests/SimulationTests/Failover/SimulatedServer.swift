@@ -119,7 +119,7 @@ final class SimulatedServer {
     }
 
     /// Commits empty transactions under these GTIDs.
-    func giveAway(_ gtids: GTIDSet) {
+    func cover(_ gtids: GTIDSet) {
         for entry in gtids.subtracting(executed).subtracting(waiting).entries {
             for range in entry.ranges {
                 for number in range {
@@ -284,9 +284,9 @@ final class SimulatedServer {
             guard !hasDDL else { return failed("a table was created", needsPerson: true) }
             guard sabotage != .undoesNothing else { break }
             for item in items where surplus.contains(item.transaction.gtid) { if let row = item.transaction.row { rows.remove(row) } }
-        case .giveAway(let gtids, _):
+        case .cover(let gtids, _):
             guard !isReadOnly else { return failed("\(name) is read-only") }
-            giveAway(gtids)
+            cover(gtids)
         case .replicate: (isReplicating, isOffline) = (true, false)
         }
         return ServerTask.Outcome()

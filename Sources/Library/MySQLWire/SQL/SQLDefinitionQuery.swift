@@ -71,7 +71,7 @@ extension SQLDefinitionQuery.Subject {
     /// The statement for the upstream. It means the same in every `sql_mode`. The connection's character set must be utf8mb4: in gbk or
     /// sjis, a backtick can be the second byte of a character.
     package var statement: String {
-        let quoted = names.map(Self.quoted).joined(separator: ".")
+        let quoted = names.map(SQLText.identifier).joined(separator: ".")
         return switch self {
         case .databases: "SHOW DATABASES"
         case .tables(_, let isFull): "SHOW \(isFull ? "FULL " : "")TABLES FROM \(quoted)"
@@ -90,12 +90,6 @@ extension SQLDefinitionQuery.Subject {
         case .tables(let database, _): [database]
         case .createTable(let table), .columns(let table, _), .indexes(let table), .catalogEntry(let table): [table.database, table.name]
         }
-    }
-
-    /// It works on bytes, because a backtick with a combining accent is not the character "`" in a string.
-    private static func quoted(_ name: String) -> String {
-        let backtick = UInt8(ascii: "`")
-        return String(decoding: [backtick] + name.utf8.flatMap { $0 == backtick ? [$0, $0] : [$0] } + [backtick], as: UTF8.self)
     }
 
     /// Hexadecimal digits need no escapes, whose rules depend on `sql_mode`.

@@ -36,7 +36,7 @@ extension SQLParser {
             let inner = try expression()
             try require(.closeParenthesis)
             return inner
-        case .word(let word, let keyword): return try worded(word, keyword)
+        case .word(let word, let keyword): return try primary(beginningWith: word, keyword)
         case .quotedName: return try columnOrCall(try name())
         case .symbol, .unknown, .end: throw syntaxError
         }
@@ -71,14 +71,15 @@ extension SQLParser {
         "global": .global, "session": .session, "local": .session, "persist": .persist, "persist_only": .persistOnly,
     ]
 
-    private mutating func worded(_ word: String, _ keyword: SQLKeyword?) throws(SQLError) -> SQLExpression {
+    /// An operand that begins with a keyword, or with a name without quotes.
+    private mutating func primary(beginningWith word: String, _ keyword: SQLKeyword?) throws(SQLError) -> SQLExpression {
         switch keyword {
         case .null: return literal(.null)
         case .true: return literal(SQLValue(true))
         case .false: return literal(SQLValue(false))
         case .binary:  // an operator that changes how its operand compares; here all compare alike
             advance()
-            return try primaryOnceMore()
+            return try nestedPrimary()
         case .current_user, .current_timestamp, .current_date, .current_time, .localtime, .localtimestamp, .utc_date, .utc_time,
             .utc_timestamp:
             advance()
@@ -105,7 +106,8 @@ extension SQLParser {
         return try columnOrCall(word)
     }
 
-    private mutating func primaryOnceMore() throws(SQLError) -> SQLExpression {
+    /// The operand of a prefix operator. It counts as a level, so that a chain of operators cannot overflow the stack.
+    private mutating func nestedPrimary() throws(SQLError) -> SQLExpression {
         guard nesting < SQLLimits.maxNesting else { throw .tooComplex("it nests deeper than \(SQLLimits.maxNesting) levels") }
         nesting += 1
         defer { nesting -= 1 }

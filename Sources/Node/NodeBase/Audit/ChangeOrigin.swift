@@ -1,3 +1,5 @@
+import Common
+
 /// Where a change of the cluster comes from: a request to the admin API.
 package struct ChangeOrigin: Codable, Hashable, Sendable {
     /// The token that a request came with.
@@ -24,5 +26,5 @@ package struct ChangeOrigin: Codable, Hashable, Sendable {
     /// The person and the address, as far as they are known: `ann@pc7 (10.0.0.5)`.
     package var author: String { user.map { user in address.map { "\(user) (\($0))" } ?? user } ?? address ?? "unknown" }
 
-    package init(request: String) { self.request = LineLogHandler.onOneLine(request, upTo: Self.maxRequestBytes) }
+    package init(request: String) { self.request = TerminalText.escaped(request, upTo: Self.maxRequestBytes) }
 }

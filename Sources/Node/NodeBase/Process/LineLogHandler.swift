@@ -1,3 +1,4 @@
+import Terminal
 import Common
 import FoundationEssentials
 import Logging
@@ -53,6 +54,7 @@ package struct LineLogHandler: LogHandler {
 
     /// Writes a message that concerns the whole process, such as the reason for its end. It needs no logger.
     package static func report(_ message: String, at level: Logger.Level = .critical) {
+        let message = UsageText.ofProcess.withoutPasswords(message)
         let text = "kingbus-node: \(level == .warning ? "warning: " : "")\(message)"
         StandardError.write(format == .json ? line(level, message, [:], as: .json) : text)
     }
@@ -72,15 +74,15 @@ package struct LineLogHandler: LogHandler {
             if let bytes = try? encoder.encode(line) { return escapingControls(inJSON: String(decoding: bytes, as: UTF8.self)) }
         }
         let words = details.sorted { $0.key < $1.key }.map { "\($0.key)=\(quoted($0.value))" }
-        return (["\(time()) \(level) \(onOneLine(message))"] + words).joined(separator: " ")
+        return (["\(time()) \(level) \(TerminalText.escaped(message))"] + words).joined(separator: " ")
     }
 
     /// JSON needs no escapes for the controls beyond ASCII, but people read these lines in terminals, too.
     private static func escapingControls(inJSON text: String) -> String {
-        guard text.unicodeScalars.contains(where: isControl) else { return text }
+        guard text.unicodeScalars.contains(where: TerminalText.needsEscape) else { return text }
         return text.unicodeScalars.reduce(into: "") { line, scalar in
             // All of them have at most four digits.
-            line += isControl(scalar) ? "\\u" + ("000" + String(scalar.value, radix: 16)).suffix(4) : String(scalar)
+            line += TerminalText.needsEscape(scalar) ? "\\u" + ("000" + String(scalar.value, radix: 16)).suffix(4) : String(scalar)
         }
     }
 
@@ -91,46 +93,10 @@ package struct LineLogHandler: LogHandler {
 
     /// In quotes if a space or a line break would make the end of the value unclear.
     static func quoted(_ text: String) -> String {
-        let line = onOneLine(text)
-        guard text.isEmpty || line != text || text.contains(where: { $0.isWhitespace || $0 == "\"" }) else { return text }
-        return "\"" + onOneLine(text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")) + "\""
-    }
-
-    /// Without line breaks and control characters for terminals. The text may contain a name that a client has sent before its login.
-    static func onOneLine(_ text: String) -> String {
-        guard text.unicodeScalars.contains(where: isControl) else { return text }
-        return text.unicodeScalars.reduce(into: "") { append($1, to: &$0) }
-    }
-
-    /// The same with at most `maxBytes`. A longer text is cut between two characters or escapes, and ends with "…".
-    package static func onOneLine(_ text: String, upTo maxBytes: Int) -> String {
-        let ellipsis = "…"
-        var line = ""
-        // The part of the line that is kept if the text is too long.
-        var keptBytes = 0
-        for scalar in text.unicodeScalars {
-            append(scalar, to: &line)
-            let count = line.utf8.count
-            if count > maxBytes { return String(decoding: line.utf8.prefix(keptBytes), as: UTF8.self) + ellipsis }
-            if count + ellipsis.utf8.count <= maxBytes { keptBytes = count }
+        let line = TerminalText.escaped(text)
+        guard text.isEmpty || line != text || text.unicodeScalars.contains(where: { $0.properties.isWhitespace || $0 == "\"" }) else {
+            return text
         }
-        return line
-    }
-
-    private static func append(_ scalar: Unicode.Scalar, to line: inout String) {
-        switch scalar {
-        case "\n": line += "\\n"
-        case "\r": line += "\\r"
-        case "\t": line += "\\t"
-        case _ where isControl(scalar): line += "\\u{\(String(scalar.value, radix: 16))}"
-        default: line.unicodeScalars.append(scalar)
-        }
-    }
-
-    private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
-        switch scalar.properties.generalCategory {
-        case .lineSeparator, .paragraphSeparator: true
-        default: Common.isControl(scalar: scalar.value)
-        }
+        return "\"" + TerminalText.escaped(text.escaping(["\\": "\\\\", "\"": "\\\""])) + "\""
     }
 }

@@ -58,10 +58,10 @@ extension FailoverDecision {
     }
 
     /// No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
-    private func giveAway(_ gtids: GTIDSet, of server: RegisteredServer) -> Action? {
+    private func cover(_ gtids: GTIDSet, of server: RegisteredServer) -> Action? {
         // Without a connection, each attempt would leave a session that waits for its ACK.
         guard let primary = view.settings.openPrimary, facts[primary.name]?.isReadOnly == false, view.isPulling else { return nil }
-        return .perform(.giveAway(gtids, of: server.name), on: primary.name)
+        return .perform(.cover(gtids, of: server.name), on: primary.name)
     }
 
     // MARK: - Replicas
@@ -81,7 +81,7 @@ extension FailoverDecision {
             facts.channel?.sourceUUID != primary.serverUUID || errant != errant.committed(at: primary.serverUUID)
         {
             // FLUSH PRIVILEGES, for example, gets a GTID in spite of super_read_only.
-            return prove(errant, at: server, unprovedReason: "somebody has written to this replica") ?? giveAway(errant, of: server)
+            return prove(errant, at: server, unprovedReason: "somebody has written to this replica") ?? cover(errant, of: server)
         }
         if let action = move(server, facts) { return action }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
@@ -141,7 +141,7 @@ extension FailoverDecision {
     /// The next step for a former primary without a surplus.
     private func replicate(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         let unused = server.surplus.subtracting(view.log)
-        guard unused.isEmpty else { return giveAway(unused, of: server) }
+        guard unused.isEmpty else { return cover(unused, of: server) }
         let lost = lostTransactions(of: server, facts)
         guard lost.isEmpty || facts.canGetBack && lost.isSubset(of: view.required) else {
             let copy = Remedy(needsCopy: true).hint(at: server.name)

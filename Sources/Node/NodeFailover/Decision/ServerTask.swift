@@ -32,7 +32,7 @@ enum ServerTask: Hashable, Sendable {
     /// may run this task late, when the server has newer transactions of the cluster, which must stay.
     case undo(GTIDSet)
     /// Commit an empty transaction under each of these GTIDs, which another server has. If there are many, it commits some of them.
-    case giveAway(GTIDSet, of: String)
+    case cover(GTIDSet, of: String)
     /// Replicate from the cluster again, first the transactions that the server committed itself and has lost, and let clients connect as soon
     /// as it has ``ServerTarget/required``.
     case replicate(recovering: GTIDSet)
@@ -53,7 +53,7 @@ extension ServerTask {
     ///
     /// - Parameter name: the server at which it runs.
     func owner(at name: String) -> String {
-        if case .giveAway(_, let owner) = self { return owner }
+        if case .cover(_, let owner) = self { return owner }
         return name
     }
 
@@ -77,7 +77,7 @@ extension ServerTask {
         case .fence: "fence"
         case .examine: "examine"
         case .undo: "undo"
-        case .giveAway: "give away"
+        case .cover: "cover"
         case .replicate: "replicate"
         case .enableEvents: "enable events"
         }
@@ -98,7 +98,7 @@ extension ServerTask {
         case .fence: "end its clients' writes"
         case .examine(let surplus, _): "send \(surplus.count) transactions that only it has"
         case .undo(let surplus): "undo \(surplus.count) transactions that only it has"
-        case .giveAway: "use the GTIDs of transactions that were undone"
+        case .cover: "use the GTIDs of transactions that were undone"
         case .replicate: "replicate"
         case .enableEvents: "enable scheduled events"
         }
@@ -118,10 +118,10 @@ extension ServerTask {
             expendable = surplus
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
         case .fence: try Fence.run(at: target, unreported: &expendable)
-        case .giveAway(let gtids, _):
+        case .cover(let gtids, _):
             let session = try ServerSession(at: target)
             try target.confirm()
-            try session.giveAway(gtids)
+            try session.cover(gtids)
         default: try ServerSession.change(target) { (session) throws(ServerTaskError) in try perform(in: session) }
         }
     }
@@ -129,7 +129,7 @@ extension ServerTask {
     private func perform(in session: ServerSession) throws(ServerTaskError) {
         let target = session.target
         switch self {
-        case .endEarlierTask, .examine, .undo, .fence, .giveAway: break
+        case .endEarlierTask, .examine, .undo, .fence, .cover: break
         case .open: try session.open()
         case .restoreWaiting: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()

@@ -40,7 +40,7 @@ package struct FailoverHook: Hashable, Sendable {
         do throws(NodeError) {
             let run = try program(for: call).run(within: timeoutSeconds * 1000, stopper: stopper)
             result.lines = run.output.split(whereSeparator: \.isNewline).suffix(Self.maxLines).map { String($0) }
-            let lastWords = result.lines.last.map { ": " + LineLogHandler.onOneLine($0, upTo: HistoryEvent.maxWordBytes) } ?? ""
+            let lastWords = result.lines.last.map { ": " + TerminalText.escaped($0, upTo: HistoryEvent.maxWordBytes) } ?? ""
             result.failure =
                 switch run.ending {
                 case .exited(0): nil

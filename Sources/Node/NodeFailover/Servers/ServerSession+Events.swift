@@ -20,17 +20,15 @@ extension ServerSession {
             // A user's name can have an @, and a host's cannot.
             guard wanted.contains(.init(database: values[0], name: values[1])), let at = values[2].lastIndex(of: "@") else { continue }
             // Without DEFINER, the event would run as the user of Kingbus.
-            let definer = "\(Self.quoted(values[2][..<at]))@\(Self.quoted(values[2][at...].dropFirst()))"
-            let statement = "ALTER DEFINER = \(definer) EVENT \(Self.quoted(values[0])).\(Self.quoted(values[1])) ENABLE"
+            let definer = [values[2][..<at], values[2][at...].dropFirst()].map { SQLText.identifier(String($0)) }.joined(separator: "@")
+            let statement = "ALTER DEFINER = \(definer) EVENT \(TableName(database: values[0], table: values[1]).quoted) ENABLE"
             // The event takes on the session's character sets, and its body is read with them. Other names than ASCII ones need UTF-8.
-            let characterSet = statement.allSatisfy(\.isASCII) ? values[3] : "utf8mb4"
+            let characterSet = SQLText.identifier(statement.allSatisfy(\.isASCII) ? values[3] : "utf8mb4")
             do throws(ServerTaskError) {
-                try run("SET character_set_client = \(Self.quoted(characterSet)), collation_connection = \(Self.quoted(values[4]))")
+                try run("SET character_set_client = \(characterSet), collation_connection = \(SQLText.identifier(values[4]))")
                 try run(statement)
             } catch { failure = failure ?? error }
         }
         if let failure { throw failure }
     }
-
-    private static func quoted(_ name: some StringProtocol) -> String { String(decoding: ByteSink.identifier(String(name)), as: UTF8.self) }
 }

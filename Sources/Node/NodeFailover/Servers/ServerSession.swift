@@ -94,7 +94,7 @@ struct ServerSession {
     func run(_ sql: String) throws(ServerTaskError) -> ResultSet {
         do { return try connection.query(sql) } catch {
             // GTID sets can be long.
-            throw ServerTaskError(reason: "\(LineLogHandler.onOneLine(sql, upTo: 80)): \(error.reason)")
+            throw ServerTaskError(reason: "\(TerminalText.escaped(sql, upTo: 80)): \(error.reason)")
         }
     }
 
@@ -198,7 +198,7 @@ struct ServerSession {
 
     /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former
     /// primary replicates, the ``Fence`` ends all its sessions.
-    func giveAway(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
+    func cover(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
         let end = ContinuousClock.now + time
         let failure = "empty transactions cannot be committed"
         var batch = StatementBatch()
@@ -265,7 +265,7 @@ struct ServerSession {
 
     /// The statements are sent together. If this node stopped between them, the replica would look as if a person had stopped it.
     func receive(from address: HostPort) throws(ServerTaskError) {
-        let source = "SOURCE_HOST = '\(address.host.replacing("'", with: "''"))', SOURCE_PORT = \(address.port)"
+        let source = "SOURCE_HOST = \(SQLText.quoted(address.host)), SOURCE_PORT = \(address.port)"
         var batch = StatementBatch()
         // Somebody may have stopped only the applier, so both threads are started.
         for sql in ["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"] {

@@ -96,7 +96,7 @@ extension FailoverSettings {
                 author: Self.word(author), epoch: epoch))
     }
 
-    private static func word(_ author: String) -> String { LineLogHandler.onOneLine(author, upTo: HistoryEvent.maxWordBytes) }
+    private static func word(_ author: String) -> String { TerminalText.escaped(author, upTo: HistoryEvent.maxWordBytes) }
 
     private static func check(_ value: UInt64, _ key: String, in range: ClosedRange<UInt64>, unit: String) throws(AdminError) -> UInt64 {
         guard range.contains(value) else { throw .badRequest("\"\(key)\" must be from \(range.lowerBound) to \(range.upperBound)\(unit)") }

@@ -95,7 +95,7 @@ package final class Refusals: Sendable {
 
     /// Clients choose their names before they have logged in, and terminals show them.
     private static func printable(_ text: String, maxBytes: Int = maxNameBytes) -> String {
-        LineLogHandler.onOneLine(text, upTo: maxBytes)
+        TerminalText.escaped(text, upTo: maxBytes)
     }
 }
 

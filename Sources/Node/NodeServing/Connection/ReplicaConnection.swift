@@ -291,14 +291,14 @@ final class ReplicaConnection: ChannelDuplexHandler {
     }
 
     private func refuse(_ flaw: LoginName.Flaw, _ context: ChannelHandlerContext) {
-        let reason = LineLogHandler.onOneLine(flaw.reason, upTo: Refusals.maxReasonBytes)
+        let reason = TerminalText.escaped(flaw.reason, upTo: Refusals.maxReasonBytes)
         let error = ErrorPacket(.accessDenied, "Access denied: the user name has no valid bounds: \(reason)")
         noteRefusedLogin(error)
         fail(error, context)
     }
 
     private func refuseUser(limit: Int, _ context: ChannelHandlerContext) {
-        let user = LineLogHandler.onOneLine(client.user, upTo: Refusals.maxNameBytes)
+        let user = TerminalText.escaped(client.user, upTo: Refusals.maxNameBytes)
         let error = ErrorPacket(.tooManyUserConnections, "User \(user) has \(limit) connections already (--max-user-connections)")
         service.budget.onUserLimit(user, limit)
         service.refusals.note(Refusals.Reader(address: client.address, user: client.user), code: error.code, reason: error.message)

@@ -94,7 +94,7 @@ extension SQLEvaluator {
             return SQLError(
                 1227, "42000", "Access denied; this is a Kingbus binlog server: '\(name)' needs kingbus-ctl users definitions USER on")
         }
-        guard ["information_schema", "performance_schema", "mysql", "sys"].contains(schema.lowercased()) else {
+        guard SQLText.systemDatabases.contains(schema.lowercased()) else {
             return SQLError(1142, "42000", "SELECT command denied for table '\(name)'; this is a Kingbus binlog server, which has no rows")
         }
         return SQLError(1146, "42S02", "Table '\(name)' doesn't exist; this is a Kingbus binlog server, which has no tables")

@@ -111,7 +111,7 @@ extension SQLEvaluator {
         let user = facts.connection.user
         return SQLResultSet(
             columns: [.text("Grants for \(user)@%")],
-            rows: [[.text("GRANT PROCESS, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO `\(user)`@`%`")]])
+            rows: [[.text("GRANT PROCESS, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(SQLText.identifier(user))@`%`")]])
     }
 
     var processList: SQLResultSet {

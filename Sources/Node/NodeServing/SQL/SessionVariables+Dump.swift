@@ -47,13 +47,4 @@ extension SessionVariables {
     ///
     /// Sources: `slaveReply` in MySQL's `semisync_replica.cc`, which resets the count since 8.0.26, and in MariaDB's `semisync_slave.cc`.
     var compressedSequenceAfterRequest: UInt8 { hasNewSemiSyncName ? 0 : SemiSyncEventPrefix.sequenceAfterRequest }
-
-    /// MariaDB's MARIA_SLAVE_CAPABILITY_…: 4 reads GTID events; nil for MySQL.
-    var mariaDBCapability: UInt64? { announced("mariadb_slave_capability")?.unsignedInteger }
-
-    /// MariaDB's start position as a list of domain-server-sequence.
-    var slaveConnectState: String? { announced("slave_connect_state")?.text }
-    var slaveGTIDStrictMode: Bool { announced("slave_gtid_strict_mode")?.truth ?? false }
-    var slaveGTIDIgnoreDuplicates: Bool { announced("slave_gtid_ignore_duplicates")?.truth ?? false }
-    var slaveUntilGTID: String? { announced("slave_until_gtid")?.text }
 }

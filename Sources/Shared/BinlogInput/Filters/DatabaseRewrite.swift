@@ -90,7 +90,7 @@ package final class DatabaseRewrite: Sendable {
 
     private static func quoted(_ name: String) -> String {
         let isPlain = !name.contains(arrow) && !name.contains("`") && name.first != " "
-        return isPlain ? name : "`\(name.replacing("`", with: "``"))`"
+        return isPlain ? name : SQLText.identifier(name)
     }
 
     /// The new name of a database; nil if it keeps its name.

@@ -11,7 +11,7 @@ package struct Glob: Hashable, Sendable {
 
     package init(_ pattern: String) {
         let isQuoted = pattern.utf8.count > 1 && pattern.hasPrefix("`") && pattern.hasSuffix("`")
-        let name = isQuoted ? String(pattern.dropFirst().dropLast()).replacing("``", with: "`") : pattern
+        let name = isQuoted ? SQLText.name(betweenBackticks: String(pattern.dropFirst().dropLast())) : pattern
         self.pattern = Array(name.utf8)
         wildcards = WildcardPattern(name, .glob)
     }

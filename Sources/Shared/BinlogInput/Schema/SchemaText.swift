@@ -29,7 +29,7 @@ enum SchemaText {
         guard Set(headers.map(\.database)).count > 1 else { return text }
         var result = text
         for (line, database) in headers where !database.isEmpty {
-            let use = Array("USE `\(database.replacing("`", with: "``"))`;".utf8)
+            let use = Array("USE \(SQLText.identifier(database));".utf8)
             guard use.count <= line.count else { continue }
             result.replaceSubrange(line, with: use + repeatElement(UInt8(ascii: " "), count: line.count - use.count))
         }

@@ -15,7 +15,6 @@ package struct Grants: Hashable, Sendable {
     private var revoked: [String: Set<String>] = [:]
 
     private static let all = "ALL PRIVILEGES"
-    private static let systemDatabases: Set = ["mysql", "sys", "performance_schema", "information_schema"]
 
     /// Asks the server.
     package init(of connection: MySQLConnection) throws(ClientError) {
@@ -52,7 +51,7 @@ package struct Grants: Hashable, Sendable {
     /// Whether the user has a privilege globally, or somewhere outside the server's own databases.
     package func hasAnywhere(_ privilege: String) -> Bool {
         granted.contains { scope, privileges in
-            !Self.systemDatabases.contains(scope.first ?? "") && !privileges.isDisjoint(with: [privilege, Self.all])
+            !SQLText.systemDatabases.contains(scope.first ?? "") && !privileges.isDisjoint(with: [privilege, Self.all])
         }
     }
 
@@ -60,7 +59,7 @@ package struct Grants: Hashable, Sendable {
     package func statement(for wanted: [String], database: String? = nil, table: String? = nil) -> String? {
         let missing = wanted.filter { !has($0, database: database, table: table) }
         guard !missing.isEmpty else { return nil }
-        let scope = database.flatMap { revoked[$0] == nil ? nil : "`\($0.replacing("`", with: "``"))`" } ?? "*"
+        let scope = database.flatMap { revoked[$0] == nil ? nil : SQLText.identifier($0) } ?? "*"
         return "GRANT \(missing.joined(separator: ", ")) ON \(scope).* TO \(account)"
     }
 
@@ -69,7 +68,7 @@ package struct Grants: Hashable, Sendable {
         if let statement = statement(for: ["SELECT"]) { return statement }
         // Only MySQL 8.0 and newer has revokes. It shows a table and its columns to a user with any of these privileges.
         let hidden = revoked.keys.filter { database in
-            !Self.systemDatabases.contains(database)
+            !SQLText.systemDatabases.contains(database)
                 && !["SELECT", "INSERT", "UPDATE", "REFERENCES"].contains { has($0, database: database) }
         }
         return hidden.min().flatMap { statement(for: ["SELECT"], database: $0) }

@@ -2,7 +2,7 @@ import Common
 import MySQLWire
 
 extension MySQLConnection {
-    private static let systemDatabases = "'mysql', 'sys', 'performance_schema', 'information_schema'"
+    private static let systemDatabases = SQLText.list(SQLText.systemDatabases)
 
     /// The tables that the server has now and the user may see, without the server's own tables.
     package func databaseSchema() throws(ClientError) -> DatabaseSchema {
@@ -140,7 +140,7 @@ extension MySQLConnection {
         var column: ColumnSchema
         do { column = try ColumnSchema(name: name, columnType: type) } catch {
             // MySQL 5.7 cuts the type off at a label that is not valid text, as after CONVERT TO CHARACTER SET. SHOW has the whole list.
-            let quoted = [table.database, table.name].map { "`\($0.replacing("`", with: "``"))`" }.joined(separator: ".")
+            let quoted = [table.database, table.name].map(SQLText.identifier).joined(separator: ".")
             let shown = try? texts("SHOW CREATE TABLE \(quoted)").first?.last
             let tables = try? TableSchema.tables(parsing: Array((shown ?? "").utf8))
             guard let whole = tables?.first?.columns.first(where: { $0.name == name }) else {

@@ -175,7 +175,7 @@ extension Requirement {
             meaning: "The server gets transactions that the other servers do not have.", reads: []
         ) { facts in
             facts.channels.filter { !$0.name.isEmpty }.map { channel in
-                let name = "'\(channel.name.replacing("\\", with: "\\\\").replacing("'", with: "''"))'"
+                let name = SQLText.quoted(channel.name)
                 return Finding(
                     "channels", "it also replicates on the channel \(name)",
                     Remedy(["STOP REPLICA FOR CHANNEL \(name)", "RESET REPLICA ALL FOR CHANNEL \(name)"]))

@@ -1,3 +1,4 @@
+import Common
 import BinlogInput
 import ClusterAPI
 import MySQLClient
