@@ -1,3 +1,4 @@
+import Common
 import MySQLWire
 
 /// Why a request to a server failed: the server, the reason, and a hint for the user. It never holds a password.
@@ -50,4 +51,22 @@ package struct ClientError: Error, Hashable, Sendable {
 
 extension ClientError: CustomStringConvertible {
     package var description: String { "\(endpoint): \(reason)" + (hint.map { "; \($0)" } ?? "") }
+}
+
+extension ToolError {
+    /// The error for a server.
+    package init(_ error: ClientError) {
+        let code: Code =
+            switch error.code {
+            case .unreachable, .closed: .unreachable
+            case .silent: .timedOut
+            case .refused(.accessDenied), .server(.accessDenied), .server(.databaseAccessDenied), .server(.tableAccessDenied),
+                .server(.columnAccessDenied), .server(.specificAccessDenied):
+                .notPermitted
+            case .server(.lockWaitTimeout), .server(.deadlock): .timedOut
+            case .interrupted: .interrupted
+            case .refused, .tls, .server, .malformed, .unsupported: .failure
+            }
+        self.init(code, file: error.endpoint, error.reason, hint: error.hint)
+    }
 }

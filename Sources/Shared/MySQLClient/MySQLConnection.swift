@@ -41,21 +41,21 @@ package final class MySQLConnection {
 
     /// Ends a connection, and all waiting for it, from another thread.
     package struct Interrupter: Sendable {
-        fileprivate let channel: ServerChannel
+        fileprivate let channel: ServerChannel?
 
         /// A thread that waits now or later gets the error ``ClientError/Code/interrupted``.
-        package func interrupt() { channel.interrupt() }
+        package func interrupt() { channel?.interrupt() }
     }
 
     /// The version in the server's greeting.
-    package var serverVersion: String { handshake.serverVersion }
+    package var serverVersion: String { standIn?.serverVersion ?? handshake.serverVersion }
     package var isMariaDB: Bool { serverVersion.lowercased().contains("mariadb") }
     /// The connection's number on the server.
-    package var connectionID: UInt32 { handshake.connectionID }
+    package var connectionID: UInt32 { standIn?.connectionID ?? handshake.connectionID }
     /// Whether the connection is encrypted.
     package private(set) var isEncrypted = false
     /// `host:port`.
-    package var endpoint: String { channel.endpoint }
+    package var endpoint: String { channel?.endpoint ?? HostPort(host: url.host, port: url.port).description }
     package var interrupter: Interrupter { Interrupter(channel: channel) }
 
     /// The time limit for the whole answer to a query, from ``Options`` at first.
@@ -64,7 +64,11 @@ package final class MySQLConnection {
     /// The compressed packets of a server are collected until they hold so many bytes.
     private static let joinedBytes = 256 << 10
 
-    private var channel: ServerChannel
+    /// Nil if there is a stand-in.
+    private var channel: ServerChannel?
+    private let standIn: (any ServerStandIn)?
+    /// The statement of ``begin(_:)``, if there is a stand-in.
+    private var begun: [UInt8] = []
     private let url: MySQLURL
     private let options: Options
     private var handshake: ClientHandshake
@@ -77,7 +81,14 @@ package final class MySQLConnection {
     /// - Parameters:
     ///   - url: the password in it is not used; see ``Credentials``.
     ///   - password: nil for none.
-    package init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
+    package convenience init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
+        let standIn = try ServerStandIns.standIn(for: url, password: password, options: options)
+        try self.init(to: url, password: password, options: options, standIn: standIn)
+    }
+
+    /// - Parameter standIn: nil for the real server.
+    init(to url: MySQLURL, password: SecretBytes?, options: Options, standIn: (any ServerStandIn)?) throws(ClientError) {
+        self.standIn = standIn
         self.url = url
         self.options = options
         answerTimeoutMilliseconds = options.answerTimeoutMilliseconds
@@ -87,10 +98,11 @@ package final class MySQLConnection {
         configuration.countsFoundRows = options.countsFoundRows
         configuration.compression = url.compression
         handshake = ClientHandshake(configuration)
+        guard standIn == nil else { return }
         channel = try ServerChannel(to: url, options: options)
         do {
             while try !logIn(until: .inMilliseconds(options.connectTimeoutMilliseconds)) {
-                channel.close()
+                channel?.close()
                 configuration.compression = .zstd
                 handshake = ClientHandshake(configuration)
                 parser = PacketParser()
@@ -98,16 +110,16 @@ package final class MySQLConnection {
                 channel = try ServerChannel(to: url, options: options)
             }
         } catch {
-            channel.close()
+            channel?.close()
             throw error
         }
         parser.maxPayloadBytes = options.maxResultBytes
     }
 
-    deinit { channel.close() }
+    deinit { channel?.close() }
 
     /// Lets the connection outlive a network that is silent while it is idle. Otherwise the kernel probes it, and gives it up.
-    package func stopProbing() { channel.stopProbing() }
+    package func stopProbing() { channel?.stopProbing() }
 
     // MARK: - Questions
 
@@ -125,12 +137,14 @@ package final class MySQLConnection {
 
     /// Like ``query(_:)``, but returns the server's error as it was sent.
     package func answer(to sql: String) throws(ClientError) -> Answer {
-        send(.query(Array(sql.utf8)))
+        begin(sql)
         return try answer()
     }
 
     /// Sends a statement that returns no rows, and does not wait for it; see ``hasEnded(withinMilliseconds:)``.
-    package func begin(_ sql: String) { send(.query(Array(sql.utf8))) }
+    package func begin(_ sql: String) {
+        if standIn == nil { send(.query(Array(sql.utf8))) } else { begun = Array(sql.utf8) }
+    }
 
     /// Waits for the statement of ``begin(_:)``.
     ///
@@ -174,6 +188,7 @@ package final class MySQLConnection {
     package func run(
         _ batch: borrowing StatementBatch, streamingFrom first: Int, takeRow: (Int, [[UInt8]?]) -> Void, _ take: (Int, Answer) -> Void
     ) throws(ClientError) {
+        if let standIn { return try standIn.run(batch, streamingFrom: first, takeRow: takeRow, take) }
         transmit(batch.packets)
         for (index, sequence) in batch.sequences.enumerated() {
             parser.nextSequence = sequence
@@ -183,6 +198,7 @@ package final class MySQLConnection {
 
     /// Waits for the answer to the first statement that has not been answered.
     private func answer(isStreamed: Bool = false, takeRow: ([[UInt8]?]) -> Void = { _ in }) throws(ClientError) -> Answer {
+        if let standIn { return try standIn.answer(to: begun) }
         var response = QueryResponse(capabilities: handshake.capabilities, maxResultBytes: options.maxResultBytes)
         let deadline = MonotonicTime.inMilliseconds(answerTimeoutMilliseconds)
         while true {
@@ -231,7 +247,7 @@ package final class MySQLConnection {
                 guard parser.bufferedByteCount == 0 else {
                     throw ClientError(.malformed, at: endpoint, "it sent more than its greeting before TLS")
                 }
-                try channel.startTLS(framed(request), for: url, until: deadline)
+                try channel?.startTLS(framed(request), for: url, until: deadline)
                 isEncrypted = true
                 action = handshake.tlsEstablished()
             }
@@ -286,6 +302,7 @@ package final class MySQLConnection {
 
     /// Waits for the next bytes of the stream of packets. Returns none if a compressed packet is not complete yet.
     func receive(until deadline: MonotonicTime) throws(ClientError) -> ByteBuffer {
+        guard let channel else { throw ClientError(.unsupported, at: endpoint, "a stand-in answers only statements") }
         guard let compressor else { return try channel.read(until: deadline) }
         if !compressor.hasPacket {
             let chunk = try channel.read(until: deadline)
@@ -297,12 +314,12 @@ package final class MySQLConnection {
     }
 
     /// Whether ``receive(until:)`` would wait.
-    var isIdle: Bool { channel.isIdle && compressor?.hasPacket != true }
+    var isIdle: Bool { channel?.isIdle != false && compressor?.hasPacket != true }
     var isCompressed: Bool { compressor != nil }
 
     private func write(_ payload: [UInt8]) { transmit(framed(payload)) }
 
-    private func transmit(_ packets: [UInt8]) { channel.write(compressor?.pack(commands: packets.span.bytes) ?? packets) }
+    private func transmit(_ packets: [UInt8]) { channel?.write(compressor?.pack(commands: packets.span.bytes) ?? packets) }
 
     private func framed(_ payload: [UInt8]) -> [UInt8] {
         var writer = PacketWriter(sequence: parser.nextSequence)
@@ -314,7 +331,7 @@ package final class MySQLConnection {
 
 extension PacketParser {
     /// A copy of the next complete payload, or nil until more bytes are fed.
-    fileprivate mutating func nextPayload() throws(PacketError) -> [UInt8]? {
+    mutating func nextPayload() throws(PacketError) -> [UInt8]? {
         guard let range = try next() else { return nil }
         return payload(range).array
     }
@@ -322,7 +339,7 @@ extension PacketParser {
 
 extension ClientError {
     /// The error of a server as an answer to a command.
-    init(_ packet: ErrorPacket, at endpoint: String) {
+    package init(_ packet: ErrorPacket, at endpoint: String) {
         let isDenied = packet.code == .specificAccessDenied || packet.code == .accessDenied
         self.init(
             .server(packet.code), at: endpoint, "the server refuses: \(packet.message) (error \(packet.code.rawValue))",

@@ -105,14 +105,14 @@ struct CloneCopy {
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
             + SQLText.quoted(password) + (donor.url.sslMode == .preferred || donor.url.sslMode == .disabled ? "" : " REQUIRE SSL")
         do throws(ClientError) {
-            try connection.useStandardSession()
+            try connection.use(.standard)
             for statement in statements { try connection.query(statement) }
         } catch { throw failure(error.reason, of: recipient) }
         let end = Ending()
         WorkerThread {
             do throws(ClientError) {
                 let session = try login.connect(waiting: .seconds(30 * 86_400))
-                try session.useStandardSession()
+                try session.use(.standard)
                 try session.query(clone)
                 end.result.withLock { $0 = .some(nil) }
             } catch { end.result.withLock { $0 = error } }

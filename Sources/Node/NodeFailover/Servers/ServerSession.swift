@@ -13,14 +13,15 @@ struct ServerSession {
     private static let pollMilliseconds: UInt64 = 50
     private static let answerMilliseconds: UInt64 = 10_000
 
-    let connection: MySQLConnection
+    private let session: MySQLSession
     let target: ServerTarget
 
+    var connection: MySQLConnection { session.connection }
     var stopper: Stopper { target.tools.stopper }
 
     /// - Parameter connection: it has a standard session at the target.
     init(_ connection: MySQLConnection, to target: ServerTarget) {
-        self.connection = connection
+        session = MySQLSession(connection, mapError: Self.error)
         self.target = target
         connection.answerTimeoutMilliseconds = Self.answerMilliseconds
         stopper.watch(connection)
@@ -38,9 +39,9 @@ struct ServerSession {
         while true {
             do throws(ClientError) {
                 let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
-                try connection.useStandardSession()
+                try connection.use(.standard)
                 try target.checkIdentity(of: connection)
-                self.connection = connection
+                session = MySQLSession(connection, mapError: Self.error)
                 return
             } catch {
                 // A node that asks a full server about its state has the spare connection for a moment.
@@ -92,18 +93,19 @@ struct ServerSession {
 
     @discardableResult
     func run(_ sql: String) throws(ServerTaskError) -> ResultSet {
-        do { return try connection.query(sql) } catch {
-            // GTID sets can be long.
-            throw ServerTaskError(reason: "\(TerminalText.escaped(sql, upTo: 80)): \(error.reason)")
-        }
+        do { return try session.query(sql) } catch { throw ServerTaskError(reason: error.reason) }
     }
 
     /// The value of a variable that is a GTID set.
     func gtidSet(_ variable: String) throws(ServerTaskError) -> GTIDSet {
-        let text = try run("SELECT @@GLOBAL.\(variable)").text(row: 0, column: 0) ?? ""
-        do { return try variable == "gtid_owned" ? GTIDSet(parsingOwned: text) : GTIDSet(parsing: text) } catch {
-            throw ServerTaskError(reason: "its \(variable) cannot be read: \(error)")
-        }
+        do { return try session.gtids("@@GLOBAL.\(variable)") } catch { throw ServerTaskError(reason: error.reason) }
+    }
+
+    /// The reason begins with the statement, which is cut because GTID sets can be long.
+    private static func error(_ error: ClientError, in statement: String?) -> ToolError {
+        var error = error
+        if let statement { error.reason = "\(TerminalText.escaped(statement, upTo: 80)): \(error.reason)" }
+        return ToolError(error)
     }
 
     private func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
@@ -309,8 +311,9 @@ struct ServerSession {
     ///
     /// - Parameter reason: the error's reason if the time is over although replication works.
     private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
-        let result = try run("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(wanted)', \(seconds))")
-        guard result.text(row: 0, column: 0) != "0" else { return }
+        do throws(ToolError) { if try session.wait(for: wanted, seconds: seconds) { return } } catch {
+            throw ServerTaskError(reason: error.reason)
+        }
         let error = try defaultChannel().error
         throw ServerTaskError(reason: error.isEmpty ? reason : "it does not replicate: \(error)")
     }

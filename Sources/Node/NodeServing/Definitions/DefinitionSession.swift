@@ -33,11 +33,7 @@ struct DefinitionSession {
         options.programName = "kingbus-node"
         self.source = source
         connection = try MySQLConnection(to: source.url, password: source.password, options: options)
-        // The server's defaults and init_connect can set anything, and the quoting of names relies on the character set. sql_mode stays, so
-        // that the answers have the quotes that the server's other clients get.
-        try connection.query(
-            "SET NAMES utf8mb4, SESSION autocommit = 1, sql_select_limit = \(UInt64.max), sql_big_selects = 1,"
-                + " lock_wait_timeout = \(Self.lockWaitSeconds)")
+        try connection.use(.definitions(lockWaitSeconds: Self.lockWaitSeconds))
         guard try connection.query("SELECT @@server_uuid").text(row: 0, column: 0) == source.serverUUID else {
             throw ClientError(.unsupported, at: connection.endpoint, "it is not the server that wrote the log's last events")
         }

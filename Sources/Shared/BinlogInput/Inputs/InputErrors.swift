@@ -33,24 +33,6 @@ extension ToolError {
     }
 }
 
-extension ToolError {
-    /// The error for a server.
-    package init(_ error: ClientError) {
-        let code: Code =
-            switch error.code {
-            case .unreachable, .closed: .unreachable
-            case .silent: .timedOut
-            case .refused(.accessDenied), .server(.accessDenied), .server(.databaseAccessDenied), .server(.tableAccessDenied),
-                .server(.columnAccessDenied), .server(.specificAccessDenied):
-                .notPermitted
-            case .server(.lockWaitTimeout), .server(.deadlock): .timedOut
-            case .interrupted: .interrupted
-            case .refused, .tls, .server, .malformed, .unsupported: .failure
-            }
-        self.init(code, file: error.endpoint, error.reason, hint: error.hint)
-    }
-}
-
 /// Finds the file that the user probably meant, if there is none with the given name.
 enum MissingFile {
     /// A hint for the error message. It names a file that differs only by letter case, or by invisible characters such as the carriage

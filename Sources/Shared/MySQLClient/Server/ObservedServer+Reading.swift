@@ -12,7 +12,7 @@ extension ObservedServer {
         self.init()
         version = connection.serverVersion
         var refusal: ClientError?
-        do throws(ClientError) { if isMySQL { try connection.useStandardSession() } } catch {
+        do throws(ClientError) { if isMySQL { try connection.use(.standard) } } catch {
             // A node of Kingbus greets with the version of its upstream. Only version_comment shows what it is.
             guard error.code == .server(.unknownSystemVariable) else { throw error }
             refusal = error
@@ -256,17 +256,5 @@ extension MySQLConnection {
             }
             return nil
         }
-    }
-
-    /// Replaces the defaults of a MySQL server that would change what statements mean, cut their answers, or end the session. This needs no privilege.
-    package func useStandardSession() throws(ClientError) {
-        var settings = [
-            "autocommit = 1", "completion_type = 0", "sql_mode = ''", "sql_select_limit = \(UInt64.max)", "sql_big_selects = 1",
-            "sql_safe_updates = 0", "wait_timeout = 28800",
-        ]
-        if ServerVersion(parsing: serverVersion) >= ServerVersion(5, 7, 20) {
-            settings += ["max_execution_time = 0", "transaction_read_only = 0"]
-        }
-        try query("SET SESSION " + settings.joined(separator: ", "))
     }
 }
