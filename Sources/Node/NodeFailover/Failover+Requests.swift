@@ -113,5 +113,11 @@ extension Failover {
 
 extension RegisteredServer {
     /// Whether it waits for a person only because of transactions that no other server has. Nothing of them is undone yet.
-    package var isHeldForOwnTransactions: Bool { standing == .held && SurplusExamination.isReasonToKeep(reason) }
+    package var isHeldForOwnTransactions: Bool {
+        guard standing == .held else { return false }
+        if let holdCause { return holdCause == .ownTransactions }
+        // Fallback for entries below feature level 7, which have only the text.
+        return reason.hasPrefix("its binary log no longer has transactions that only it has")
+            || reason.hasPrefix("it has transactions that may have been reported to clients, and that no other server has")
+    }
 }

@@ -71,7 +71,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// The term to which ``memory`` belongs; nil if this node does not lead.
     private var memoryTerm: UInt64?
     private var wasPrimarySilent = false
-    private var wasDumpInDoubt = false
+    private var wasDumpSuspect = false
     private var thread: WorkerThread?
 
     /// - Parameter hook: the program that the leader runs around a change of the primary.
@@ -307,8 +307,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private func checkDump(_ view: FailoverDecision.View) {
         guard let name = view.settings.openPrimary?.name, let facts = view.facts[name], let progress = view.progress[name] else { return }
         let isStalled = facts.isAwaitingACK && progress.commitSeconds >= ServerProgress.stuckSeconds
-        let isInDoubt = view.isPulling && (isStalled || facts.waitsForACK && !facts.executed.isSubset(of: view.log))
-        if !exchange(&wasDumpInDoubt, with: isInDoubt), isInDoubt { upstream.checkServerInUse() }
+        let isSuspect = view.isPulling && (isStalled || facts.waitsForACK && !facts.executed.isSubset(of: view.log))
+        if !exchange(&wasDumpSuspect, with: isSuspect), isSuspect { upstream.checkServerInUse() }
     }
 
     /// Changes the status of this node. If its report differs after that, the other members get it at once.
@@ -496,9 +496,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)
-        case .standing(.held, let name, _, let reason):
+        case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
-        case .standing(let standing, let name, _, _):
+        case .standing(let standing, let name, _, _, _):
             // Earlier failures at this server no longer matter.
             if standing == .member { note { $0.ended(at: name, failure: nil, at: .now()) } }
             logger.notice("the former primary \(name) \(standing.text)", metadata: metadata)
@@ -566,7 +566,7 @@ extension FailoverDecision.Change {
         case .events: "events"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
-        case .standing(let standing, _, _, _): "\(standing)"
+        case .standing(let standing, _, _, _, _): "\(standing)"
         }
     }
 }

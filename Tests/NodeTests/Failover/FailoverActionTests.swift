@@ -1,6 +1,6 @@
 import ClusterAPI
 import Common
-import LogFormat
+@testable import LogFormat
 import MySQLClient
 import NIOCore
 import NodeAdmin
@@ -226,6 +226,18 @@ import Testing
             settings.noteCover(of: ServerSamples.set("db2:1"), at: "db2", isForced: true, releases: true)
             #expect(settings.failover["db2"]?.standing == standing)
         }
+    }
+
+    @Test(arguments: [FeatureLevel.six, .seven]) func `the cause of a hold is stored from level 7 on`(level: FeatureLevel) throws {
+        var settings = ServerSamples.settings { $0.featureLevel = level }
+        let change = FailoverDecision.Change.standing(.held, of: "db2", reason: "any wording", holdCause: .ownTransactions)
+        _ = change.apply(to: &settings, epoch: settings.failover.primary?.epoch ?? 0, at: 0)
+        try settings.checkLevel()
+        let bytes = try #require(settings.failover["db2"]).encoded()
+        let server = try RegisteredServer(decoding: bytes.span.bytes)
+        #expect(server.standing == .held && server.isHeldForOwnTransactions == (level == .seven))
+        _ = settings.setStanding(.fenced, of: "db2")
+        #expect(settings.failover["db2"]?.holdCause == nil)
     }
 
     @Test func `nothing is covered for a server that accepts writes or is being undone, or without a primary`() {

@@ -115,7 +115,7 @@ import Testing
     @Test(arguments: ["", "db2"])
     func `a replica that leaves out changes is held in maintenance, too`(server: String) {
         let action = Self.next(Self.maintain(server)) { $0.facts["db2"]!.channels[0].filters = ["replicate_ignore_db": "shop"] }
-        guard case .change(.standing(.held, "db2", _, _)) = action else { return #expect(Bool(false), "\(action)") }
+        guard case .change(.standing(.held, "db2", _, _, _)) = action else { return #expect(Bool(false), "\(action)") }
     }
 
     @Test(arguments: ["", "db1"])

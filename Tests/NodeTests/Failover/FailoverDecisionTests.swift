@@ -458,7 +458,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .change(.standing(.member, of: "db1")))
         // Somebody has started its replication too early, so it may have later transactions.
         (view.facts["db1"]!.serverID, view.facts["db1"]!.executed) = (7, Self.set("db1:1-8"))
-        guard case .change(.standing(.held, of: "db1", _, let reason)) = FailoverDecision(view).next else {
+        guard case .change(.standing(.held, of: "db1", _, let reason, _)) = FailoverDecision(view).next else {
             Issue.record("it is not held")
             return
         }
@@ -476,7 +476,7 @@ struct FailoverDecisionTests {
         func isHeld(_ change: (inout ObservedServer) -> Void) -> Bool {
             var view = view
             change(&view.facts["db1"]!)
-            if case .change(.standing(.held, of: "db1", _, _)) = FailoverDecision(view).next { return true }
+            if case .change(.standing(.held, of: "db1", _, _, _)) = FailoverDecision(view).next { return true }
             return false
         }
         #expect(!isHeld { _ in })

@@ -33,7 +33,7 @@ import Testing
     }
 
     private func isHeld(_ action: FailoverDecision.Action, _ name: String) -> Bool {
-        if case .change(.standing(.held, of: name, _, _)) = action { return true }
+        if case .change(.standing(.held, of: name, _, _, _)) = action { return true }
         return false
     }
 

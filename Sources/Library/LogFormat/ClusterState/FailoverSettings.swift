@@ -58,7 +58,7 @@ public struct FailoverSettings: Hashable, Sendable {
     ) {
         // Once it is a member again, empty transactions have these GTIDs.
         if standing == .member { undone.formUnion(self[name]?.surplus ?? GTIDSet()) }
-        update(name) { ($0.standing, $0.surplus, $0.reason) = (standing, surplus, reason) }
+        update(name) { ($0.standing, $0.surplus, $0.reason, $0.holdCause) = (standing, surplus, reason, nil) }
         if standing != .left { update(name) { $0.answeredAt = nil } }
     }
 
@@ -86,6 +86,13 @@ public struct RegisteredServer: Hashable, Sendable {
         case undoing = 5
     }
 
+    /// Why a server is ``Standing/held``.
+    package enum HoldCause: UInt64, Hashable, Sendable {
+        /// It has transactions that no other server has, and that a client may miss. Nothing of them is undone yet.
+        case ownTransactions = 1
+        case other = 2
+    }
+
     public var name: String
     /// `mysql://user@host:port?…`, without the password.
     public var url: String
@@ -110,6 +117,8 @@ public struct RegisteredServer: Hashable, Sendable {
     /// If it is ``Standing/left``: the time of its last answer as the primary, in seconds since 1970 by its own clock. Nil if it has not answered, or
     /// was closed below feature level 7.
     package internal(set) var answeredAt: UInt64?
+    /// It counts only if it is ``Standing/held``. Nil if it was held below feature level 7.
+    package internal(set) var holdCause: HoldCause?
 
     /// If it is ``Standing/undoing``: the transactions that may be undone; nil if release 0.4.0 has written the step. They are stored as text in
     /// ``reason``, which that release reads and ignores.
@@ -194,7 +203,7 @@ extension ClusterSettings {
         if let known = failover[server.name] {
             var server = server
             (server.standing, server.surplus, server.reason) = (known.standing, known.surplus, known.reason)
-            server.answeredAt = known.answeredAt
+            (server.answeredAt, server.holdCause) = (known.answeredAt, known.holdCause)
             failover.update(server.name) { $0 = server }
         } else {
             failover.servers.append(server)
@@ -330,6 +339,13 @@ extension ClusterSettings {
         return true
     }
 
+    /// Leaves a server to a person. Below feature level 7, the cause is not stored.
+    package mutating func hold(_ name: String, because cause: RegisteredServer.HoldCause, surplus: GTIDSet, reason: String) -> Bool {
+        guard setStanding(.held, of: name, surplus: surplus, reason: reason) else { return false }
+        if featureLevel >= .seven { failover.update(name) { $0.holdCause = cause } }
+        return true
+    }
+
     /// Notes what the last answer of a primary has shown, in the entry that closes it.
     ///
     /// - Parameters:
@@ -360,7 +376,7 @@ extension RegisteredServer {
     private enum Tag {
         static let name: UInt16 = 1, url: UInt16 = 2, password: UInt16 = 3, serverUUID: UInt16 = 4
         static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8, zone: UInt16 = 9
-        static let leaving: UInt16 = 10, answeredAt: UInt16 = 11
+        static let leaving: UInt16 = 10, answeredAt: UInt16 = 11, holdCause: UInt16 = 12
     }
 
     func encoded() -> [UInt8] {
@@ -378,6 +394,7 @@ extension RegisteredServer {
         // Builds of level 5 refuse this field.
         if isLeaving { writer.field(Tag.leaving, true) }
         if let answeredAt { writer.field(Tag.answeredAt, answeredAt) }
+        if let holdCause { writer.field(Tag.holdCause, holdCause.rawValue) }
         return writer.bytes
     }
 
@@ -396,6 +413,7 @@ extension RegisteredServer {
             case Tag.reason: reason = value.string
             case Tag.zone: zone = value.string
             case Tag.answeredAt: answeredAt = try fields.integer(value)
+            case Tag.holdCause: holdCause = try fields.word(value) as HoldCause
             case Tag.leaving: isLeaving = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }

@@ -22,7 +22,7 @@ package struct SegmentIndexBuilder: Sendable {
     /// After the last entry that does not end inside a transaction; nil before the end of the segment entry.
     private var end: SegmentIndex.Place?
     /// The events after ``end``.
-    private var events = EventSurvey()
+    private var events = EventScanner()
     /// Nil before the end of the segment entry.
     private var files: FileParts?
 
@@ -83,7 +83,7 @@ extension SegmentVerifier {
 }
 
 /// Gathers what a ``SegmentIndex/Mark`` says about events that arrive in pieces. For a segment file, the header of an entry is an event, too.
-private struct EventSurvey: Sendable {
+private struct EventScanner: Sendable {
     var checksum = ChecksumAlgorithm.none
     private(set) var isOrdinary = true
     private var times: ClosedRange<UInt64>?

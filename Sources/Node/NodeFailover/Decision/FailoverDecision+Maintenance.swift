@@ -54,7 +54,8 @@ extension FailoverDecision {
     private var holdInMaintenance: Action? {
         for server in view.settings.servers where server.standing == .member && server.name != view.settings.primary?.server {
             guard view.maintenance(of: server.name) ?? view.maintenance(of: "") != nil, let facts = view.facts[server.name],
-                server.reasonToLeaveAlone(facts) == nil, let action = keep(server, facts), case .change(.standing(.held, _, _, _)) = action
+                server.reasonToLeaveAlone(facts) == nil, let action = keep(server, facts),
+                case .change(.standing(.held, _, _, _, _)) = action
             else { continue }
             return action
         }

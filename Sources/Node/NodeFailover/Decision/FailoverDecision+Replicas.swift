@@ -14,8 +14,8 @@ extension FailoverDecision {
         for server in view.settings.servers where server.name != present && view.running[server.name] == nil {
             guard let facts = facts[server.name], mayTend(server.name) else { continue }
             // While there is no primary, hold nothing: this server may have to become the primary again.
-            if let reason = view.evidence[server.name]?.reasonToHold, view.settings.openPrimary != nil {
-                return hold(server, facts, reason)
+            if let evidence = view.evidence[server.name], let reason = evidence.reasonToHold, view.settings.openPrimary != nil {
+                return hold(server, facts, reason, cause: evidence.holdCause)
             }
             guard !view.backingOff.contains(server.name) else { continue }
             if let action = server.standing == .member ? keep(server, facts) : bringBack(server, facts) { return action }
@@ -38,8 +38,10 @@ extension FailoverDecision {
     /// The primary, or the server that is chosen.
     private var present: String? { view.settings.primary.flatMap { $0.step == .closed ? nil : $0.server } }
 
-    private func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String) -> Action {
-        .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason))
+    private func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String, cause: RegisteredServer.HoldCause = .other)
+        -> Action
+    {
+        .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason, holdCause: cause))
     }
 
     /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut.

@@ -91,6 +91,7 @@ package struct FailoverDecision {
         var undone: GTIDSet?
         /// Why the last task cannot succeed before a person has done something.
         var reasonToHold: String?
+        var holdCause = RegisteredServer.HoldCause.other
     }
 
     enum Action: Hashable, Sendable {
@@ -113,7 +114,9 @@ package struct FailoverDecision {
         case choose(String)
         case open(String)
         case events(ScheduledEvents)
-        case standing(RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "")
+        case standing(
+            RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "",
+            holdCause: RegisteredServer.HoldCause = .other)
 
         /// - Parameter epoch: the epoch of the view that led to this change.
         /// - Returns: false if the settings have changed since, so that it no longer fits.
@@ -147,7 +150,9 @@ package struct FailoverDecision {
                 return settings.setStanding(.left, of: primary.server, reason: "its commits have never waited for the cluster")
             case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
             case .events(let events): return settings.remember(events)
-            case .standing(let standing, let name, let surplus, let reason):
+            case .standing(.held, let name, let surplus, let reason, let cause):
+                return settings.hold(name, because: cause, surplus: surplus, reason: reason)
+            case .standing(let standing, let name, let surplus, let reason, _):
                 return settings.setStanding(standing, of: name, surplus: surplus, reason: reason)
             }
         }

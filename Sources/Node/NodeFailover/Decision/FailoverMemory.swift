@@ -134,7 +134,10 @@ struct FailoverMemory: Sendable {
         // A person may have removed the server or let it rejoin in the meantime.
         guard standingsAtTask[name] == standings[name] else { return }
         evidence[name, default: .init()].expendable.formUnion(outcome.expendable)
-        if let failure = outcome.failure, failure.needsPerson { evidence[name]?.reasonToHold = failure.reason }
+        if let failure = outcome.failure, failure.needsPerson {
+            evidence[name]?.reasonToHold = failure.reason
+            evidence[name]?.holdCause = failure.holdCause
+        }
         if !hasFailed, case .undo(let surplus) = task { evidence[name]?.undone = surplus }
     }
 }

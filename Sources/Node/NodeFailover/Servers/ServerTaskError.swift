@@ -1,8 +1,12 @@
+import LogFormat
+
 /// Why a task was not carried out.
 struct ServerTaskError: Error, Hashable, Sendable {
     var reason: String
     /// Whether trying again is useless before a person has done something.
     var needsPerson = false
+    /// What is stored with the server if it needs a person.
+    var holdCause = RegisteredServer.HoldCause.other
     /// Whether the leader or the epoch has changed since the task was decided. That is not a fault of the server.
     var isOutdated = false
 }

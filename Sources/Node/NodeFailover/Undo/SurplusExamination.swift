@@ -1,3 +1,4 @@
+import LogFormat
 import Common
 import MySQLClient
 import MySQLWire
@@ -91,19 +92,15 @@ struct SurplusExamination {
     func reasonToKeep(unprovedReason: String?) -> String? {
         let unseen = surplus.subtracting(seen)
         guard unseen.isEmpty else {
-            return "\(Self.purged): \(unseen.brief). \(Remedy(needsCopy: true).hint(at: nil))"
+            return "its binary log no longer has transactions that only it has: \(unseen.brief). \(Remedy(needsCopy: true).hint(at: nil))"
         }
         guard let firstFile else { return nil }
         let late = hasLateChange ? LastAnswer.objection : nil
         let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : late)
-        return reason.map { "\(Self.reported) (\($0)): \(changes.brief)" }
+        return reason.map {
+            "it has transactions that may have been reported to clients, and that no other server has (\($0)): \(changes.brief)"
+        }
     }
-
-    private static let purged = "its binary log no longer has transactions that only it has"
-    private static let reported = "it has transactions that may have been reported to clients, and that no other server has"
-
-    /// Whether a text comes from ``reasonToKeep(unprovedReason:)``.
-    static func isReasonToKeep(_ text: String) -> Bool { text.hasPrefix(purged) || text.hasPrefix(reported) }
 }
 
 extension SurplusExamination {
@@ -128,7 +125,7 @@ extension SurplusExamination {
                 reason: "its binary log cannot be read: \(error). \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
         }
         if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) {
-            throw ServerTaskError(reason: reason, needsPerson: true)
+            throw ServerTaskError(reason: reason, needsPerson: true, holdCause: .ownTransactions)
         }
     }
 }

@@ -5,14 +5,14 @@ extension SQLFunction {
     /// All of them use UTC, which is the server's time zone.
     static let times: [String: SQLFunction] = {
         let now = SQLFunction(0...1) { evaluator, arguments throws(SQLError) in
-            let moment = CivilTime(secondsSince1970: evaluator.facts.now.seconds)
+            let moment = SQLDateTime(secondsSince1970: evaluator.facts.now.seconds)
             return .text("\(moment.date) \(moment.time)" + (try fraction(evaluator.facts.now.microseconds, arguments)))
         }
         let date = SQLFunction(0...0) { evaluator, _ throws(SQLError) in
-            .text(CivilTime(secondsSince1970: evaluator.facts.now.seconds).date)
+            .text(SQLDateTime(secondsSince1970: evaluator.facts.now.seconds).date)
         }
         let time = SQLFunction(0...1) { evaluator, arguments throws(SQLError) in
-            let moment = CivilTime(secondsSince1970: evaluator.facts.now.seconds)
+            let moment = SQLDateTime(secondsSince1970: evaluator.facts.now.seconds)
             return .text(moment.time + (try fraction(evaluator.facts.now.microseconds, arguments)))
         }
         return [
@@ -39,7 +39,7 @@ extension SQLFunction {
 }
 
 /// A moment in UTC as calendar fields, printed as MySQL prints DATE and TIME.
-struct CivilTime {
+struct SQLDateTime {
     let date: String
     let time: String
 
