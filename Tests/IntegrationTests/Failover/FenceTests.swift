@@ -149,6 +149,7 @@ extension IntegrationTests {
             }
             #expect(clients.reported.isEmpty)
             try await site.expectEqualServers()
+            #expect(try await site.primary.value("SELECT @@max_connections") == "30")
         }
     }
 }

@@ -47,21 +47,25 @@ struct Fence {
             session = ServerSession(connection, to: target)
         }
         try session.takeLock()
-        var opened = try? Fence(in: session)
-        if opened == nil {
-            let isAwaitingACK = try session.keepOutClients(besides: [], unreported: &unreported)
-            opened = try? Fence(in: session)
+        let isAwaitingACK = try session.run("SHOW PROCESSLIST").isAwaitingACK
+        let limit = isAwaitingACK ? try session.raiseConnectionLimit() : nil
+        defer {
+            if let limit { _ = try? session.run("SET GLOBAL max_connections = \(limit)") }
+            session.releaseLock()
+        }
+        var fence: Fence
+        do throws(ServerTaskError) { fence = try Fence(in: session) } catch {
+            try session.keepOutClients(besides: [], unreported: &unreported)
             // Steps 2 and 3 need only one connection, and end the commits that keep out the others.
-            if opened == nil, isAwaitingACK {
+            if isAwaitingACK {
                 let end = try session.binlogEnd()
                 try session.disconnectClients(besides: [], unreported: &unreported)
                 try session.acknowledge(end)
                 session = try ServerSession(changing: target)
             }
+            fence = try Fence(in: session)
         }
-        var fence = if let opened = opened.take() { opened } else { try Fence(in: session) }
         try fence.close(unreported: &unreported)
-        session.releaseLock()
     }
 
     /// - Parameter unreported: gets the transactions that still waited after their clients were disconnected, also if this fails. No client was told
@@ -119,18 +123,24 @@ struct Fence {
 }
 
 extension ServerSession {
-    /// Disconnects all clients, keeps out the ordinary ones, and makes sure that no commit stops waiting by itself.
+    /// A waiting commit keeps its connection after its client is gone, and that client connects again. This makes room for both. If the leader
+    /// dies, the higher limit stays until the server's next start.
     ///
-    /// - Returns: whether a commit waits for an ACK.
-    @discardableResult
-    fileprivate func keepOutClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) -> Bool {
+    /// - Returns: the former `max_connections`.
+    fileprivate func raiseConnectionLimit() throws(ServerTaskError) -> UInt32? {
+        let limit = try run("SELECT @@GLOBAL.max_connections").text(row: 0, column: 0).flatMap { UInt32($0) }
+        try run("SET GLOBAL max_connections = 2 * @@GLOBAL.max_connections + 200")
+        return limit
+    }
+
+    /// Disconnects all clients, keeps out the ordinary ones, and makes sure that no commit stops waiting by itself.
+    fileprivate func keepOutClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
         // This fails without the privilege PROCESS. The list of sessions would silently leave out the clients then.
         try run("SHOW ENGINE INNODB MUTEX")
         try run("SET GLOBAL offline_mode = ON")
         // MySQL aborts within a second if a session that waits for a full disk is ended, so the proof must come at once.
         try disconnectClients(besides: own, unreported: &unreported)
         try run("SET \(Self.waiting(try semiSyncNames()))")
-        return try run("SHOW PROCESSLIST").isAwaitingACK
     }
 
     fileprivate func disconnectClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
