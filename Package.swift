@@ -200,6 +200,19 @@ let package = Package(
 
         // MARK: - Jobs
 
+        // What all jobs share: their steps, the dialogue with the user, deadlines, and text for people.
+        module("Job", in: "Sources/Jobs", ["Common", "MySQLClient", "MySQLWire", "Terminal", nioPosix]),
+        // kingbus-ctl restore, pitr and recover.
+        module(
+            "DataRecovery", in: "Sources/Jobs",
+            [
+                "Archive", "BinlogInput", "BinlogReader", "CLandlock", "ClusterAPI", "Common", "Job", "LogFormat", "LogStore",
+                "MySQLClient", "MySQLWire", "Networking", "NodeBase", "ObjectStore", "Terminal", nioCore, nioPosix,
+            ]),
+        // kingbus-ctl apply, servers add --clone, attach and leave.
+        module(
+            "ClusterSetup", in: "Sources/Jobs",
+            ["Archive", "ClusterAPI", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Terminal"]),
         // Undoes the row changes of a binlog: as SQL, as a binlog, or on a server.
         module(
             "Undo", in: "Sources/Jobs",
@@ -220,9 +233,8 @@ let package = Package(
         program(
             "kingbus-ctl",
             [
-                "Archive", "BinlogInput", "BinlogReader", "CLandlock", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient",
-                "MySQLWire",
-                "Networking", "NodeBase", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore, nioPosix,
+                "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat",
+                "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore,
             ]),
         // Prints, searches and verifies binlogs.
         program(
@@ -278,8 +290,8 @@ let package = Package(
         tests(
             "CtlTests",
             [
-                "Archive", "BinlogInput", "ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore",
-                "Terminal", "TestSupport", "ToolArguments", "kingbus-ctl", argumentParser, nioHTTP1,
+                "Archive", "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat", "MySQLClient",
+                "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport", "ToolArguments", "kingbus-ctl", argumentParser, nioHTTP1,
             ]),
         // binlog-inspect, with small files.
         tests(

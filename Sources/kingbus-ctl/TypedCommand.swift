@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import Glibc
 import Terminal
 import ToolArguments
@@ -59,8 +60,8 @@ struct TypedCommand {
         guard let reason = KingbusCtl.wrongUsage(error) else { KingbusCtl.exit(withError: error) }
         let question = reason.replacing(/\. Did you mean (.*)\?$/) { " (did you mean \($0.1)?)" }
         let help = (["kingbus-ctl"] + words + ["--help"]).joined(separator: " ")
-        ClusterError(.usage, question, hint: "see \(help)").report(as: format)
-        Glibc.exit(ClusterError.Code.usage.rawValue)
+        ToolError(.usage, question, hint: "see \(help)").report(as: format)
+        Glibc.exit(ToolError.Code.usage.exitCode)
     }
 
     // MARK: - Options of all commands

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import Foundation
 import Glibc
 import Testing
@@ -72,7 +73,7 @@ private final class ScriptedNode: Sendable {
         // Other tests may take all threads for some time. Each dead address that is waited for costs three seconds every time.
         repeat {
             let start = ContinuousClock.now
-            let endpoint = try await AdminClient.with(nodes.map(\.url), tool: "test") { client async throws(ClusterError) in
+            let endpoint = try await AdminClient.with(nodes.map(\.url), tool: "test") { client async throws(ToolError) in
                 _ = try await client.get("/v1/status")
                 return try await client.get("/v1/members").endpoint
             }
@@ -84,7 +85,7 @@ private final class ScriptedNode: Sendable {
 
     @Test func `a failure that took long is remembered for some seconds`() {
         let start = ContinuousClock.now
-        let error = ClusterError(.unreachable, "silent")
+        let error = ToolError(.unreachable, "silent")
         var addresses = KnownAddresses()
         #expect(addresses.isEmpty && addresses.ordered(["a", "b"]) == ["a", "b"])
         addresses.failed("a", error, after: .milliseconds(5), at: start)

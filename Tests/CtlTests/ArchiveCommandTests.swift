@@ -4,6 +4,7 @@ import Common
 import ObjectStore
 import Testing
 
+@testable import ClusterSetup
 @testable import kingbus_ctl
 
 @Suite struct ArchiveCommandTests {

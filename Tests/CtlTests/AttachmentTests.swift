@@ -4,6 +4,7 @@ import MySQLClient
 import MySQLWire
 import Testing
 
+@testable import ClusterSetup
 @testable import kingbus_ctl
 
 /// Which servers can replicate from the cluster, and how they are attached.
@@ -32,7 +33,7 @@ import Testing
 
     private func refusal(_ replica: ReplicaServer) throws -> String? {
         let attachment = Attachment(replica: replica, status: try status())
-        do throws(ClusterError) { try attachment.check() } catch { return error.message }
+        do throws(ToolError) { try attachment.check() } catch { return error.message }
         return nil
     }
 
@@ -40,7 +41,7 @@ import Testing
     func otherPrimary() throws {
         var server = try replica("\(Self.own):1-5")
         server.replicas = ["another"]
-        let error = #expect(throws: ClusterError.self) { try Attachment(replica: server, status: try status()).check() }
+        let error = #expect(throws: ToolError.self) { try Attachment(replica: server, status: try status()).check() }
         #expect(error?.message.hasSuffix("primary of another replica set: 1 replica reads from it") == true)
         #expect(error?.hint == "check the address, and the cluster")
     }
@@ -55,7 +56,7 @@ import Testing
     func noLeader() throws {
         var status = try status()
         status.leader = nil
-        let error = #expect(throws: ClusterError.self) { try Attachment(replica: replica("\(Self.source):1-24"), status: status).check() }
+        let error = #expect(throws: ToolError.self) { try Attachment(replica: replica("\(Self.source):1-24"), status: status).check() }
         #expect(error?.message == "n1 knows no leader, so it is not known whether the cluster has these transactions: \(Self.source):24")
     }
 
@@ -133,7 +134,7 @@ import Testing
             var former = try self.replica()
             former.facts.channels = [ReplicationChannel()]
             attachment = Attachment(replica: former, status: try status(), registered: server, primary: primary)
-            #expect(throws: ClusterError.self) { try attachment.check() }
+            #expect(throws: ToolError.self) { try attachment.check() }
         }
         // Without settings, Kingbus could never start it.
         attachment = Attachment(replica: try self.replica(), status: try status(), registered: server, primary: "db2")
@@ -195,7 +196,7 @@ import Testing
         func message(serverID: UInt32) throws -> String? {
             var replica = try replica()
             replica.facts.serverID = serverID
-            do throws(ClusterError) { try Attachment(replica: replica, status: status).check() } catch { return error.message }
+            do throws(ToolError) { try Attachment(replica: replica, status: status).check() } catch { return error.message }
             return nil
         }
         #expect(try message(serverID: 9)?.contains("the upstream has the same server_id 9") == true)
@@ -224,7 +225,7 @@ import Testing
             var status = status
             change(&status.upstream)
             let attachment = Attachment(replica: try replica(executed), status: status)
-            let error = #expect(throws: ClusterError.self) { try attachment.check() }
+            let error = #expect(throws: ToolError.self) { try attachment.check() }
             return error?.hint?.contains("RESET") == true
         }
         let own = "\(Self.source):1-20,\(Self.own):1"
@@ -246,7 +247,7 @@ import Testing
         func hint(isApplying: String) throws -> String {
             var replica = try replica(channel: ["Channel_Name": "", "Replica_SQL_Running": isApplying])
             replica.facts.executed = try GTIDSet(parsing: "\(Self.source):1-24,\(Self.own):1")
-            let error = #expect(throws: ClusterError.self) { try Attachment(replica: replica, status: status).check() }
+            let error = #expect(throws: ToolError.self) { try Attachment(replica: replica, status: status).check() }
             return error?.hint ?? ""
         }
         #expect(try hint(isApplying: "No").hasSuffix("SET GLOBAL gtid_purged = '\(Self.source):1-24'"))

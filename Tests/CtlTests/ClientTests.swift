@@ -4,6 +4,7 @@ import Common
 import NIOHTTP1
 import Testing
 
+@testable import Job
 @testable import kingbus_ctl
 
 @Suite struct ClientTests {
@@ -16,7 +17,7 @@ import Testing
         "other text is refused as an admin address, and an error shows no password",
         arguments: ["", ",", "n1:8707", "ftp://n1", "http://", "http://n1/v1", "http://n1?x", "http://u:secret@n1"])
     func badEndpoints(text: String) {
-        let error = #expect(throws: ClusterError.self) { try AdminClient.endpoints(parsing: text) }
+        let error = #expect(throws: ToolError.self) { try AdminClient.endpoints(parsing: text) }
         #expect(error.map { "\($0)".contains("secret") } == false)
     }
 
@@ -32,8 +33,8 @@ import Testing
 
     @Test(
         "an error that is not the API's own still gets an exit code",
-        arguments: [(401, ClusterError.Code.notPermitted), (403, .notPermitted), (500, .failure)])
-    func otherErrors(status: Int, code: ClusterError.Code) {
+        arguments: [(401, ToolError.Code.notPermitted), (403, .notPermitted), (500, .failure)])
+    func otherErrors(status: Int, code: ToolError.Code) {
         #expect(AdminClient.failure(HTTPResponseStatus(statusCode: status), Array("<html>".utf8), "http://n1").code == code)
     }
 
@@ -57,10 +58,10 @@ import Testing
 
     @Test("a CA file that cannot be read is reported before any request")
     func authority() async {
-        let error = await #expect(throws: ClusterError.self) {
+        let error = await #expect(throws: ToolError.self) {
             try await AdminClient.with(
                 ["https://127.0.0.1:1"], authority: "/nowhere/ca.pem", tool: "test"
-            ) { client async throws(ClusterError) in _ = try await client.get("/v1/status") }
+            ) { client async throws(ToolError) in _ = try await client.get("/v1/status") }
         }
         #expect(error?.code == .usage && error?.message.contains("/nowhere/ca.pem") == true)
     }
@@ -97,7 +98,7 @@ import Testing
             ["mysql://a:1/topsecret@db1"], ["mysql://a:1?topsecret@db1"],
         ]
         for list in lists {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 _ = try UpstreamURLs(parsing: list)
                 Issue.record("\(list) is accepted")
             } catch {

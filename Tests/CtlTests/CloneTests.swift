@@ -3,6 +3,7 @@ import Common
 import MySQLClient
 import Testing
 
+@testable import ClusterSetup
 @testable import kingbus_ctl
 
 /// Which servers get a copy of the data, and from which one.
@@ -81,7 +82,7 @@ import Testing
         status.upstream.serverID = 1
         let refusal =
             subject.refusal(asRecipient: given.name, at: given.address, servers, status) ?? subject.settingsRefusal(isCandidate: true)
-        #expect(refusal?.reason == given.code, "\(given.title)")
+        #expect(refusal?.apiCode == given.code, "\(given.title)")
     }
 
     @Test func `a sound replica gives the copy, or else the primary, if its release fits`() {

@@ -5,6 +5,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterSetup
+@testable import Job
 @testable import kingbus_ctl
 
 /// The file of a cluster, and the folder that `init` makes.
@@ -30,7 +32,7 @@ import Testing
         """
 
     private func problem(_ text: String) -> String? {
-        do throws(ClusterError) { _ = try ClusterFile(parsing: text, path: "f") } catch { return error.message }
+        do throws(ToolError) { _ = try ClusterFile(parsing: text, path: "f") } catch { return error.message }
         return nil
     }
 
@@ -55,7 +57,7 @@ import Testing
                 "mysql://kingbus@db1:3306 100 ", "mysql://kingbus@db2:3306?ssl-mode=required 100 east", "mysql://kingbus@db3:3306 50 ",
             ])
         #expect(file.isAutomatic == true && file.policy.detectAfter?.seconds == 5 && file.users?.map(\.definitions) == [true])
-        #expect(file.archive?.keyFile == "/archive.key" && file.archive?.retainAge?.limit.amount?.seconds == 730 * 86_400)
+        #expect(file.archive?.keyFile == "/archive.key" && file.archive?.settings.retainAge?.amount?.seconds == 730 * 86_400)
     }
 
     @Test(arguments: [
@@ -102,7 +104,7 @@ import Testing
         }
         #expect(try ClusterFile(reading: folder.file).access.endpoints.first == "https://kb1:8717")
         try FileManager.default.removeItem(atPath: "\(folder.path)/secret")
-        #expect(throws: ClusterError.self) { try folder.write(renews: true) }
+        #expect(throws: ToolError.self) { try folder.write(renews: true) }
     }
 
     @Test func `the primary is the only server that accepts writes and does not replicate`() throws {
@@ -114,7 +116,7 @@ import Testing
         let (primary, replica) = (server("a", writable: true), server("b", writable: true, source: "u"))
         #expect(try ApplyPlan.indexOfPrimary([replica, primary]) == 1)
         for servers in [[replica], [primary, server("c", writable: true)], [primary, server("c", writable: false, source: "v", of: 2)]] {
-            #expect(throws: ClusterError.self) { try ApplyPlan.indexOfPrimary(servers) }
+            #expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary(servers) }
         }
     }
 
@@ -135,7 +137,7 @@ import Testing
         let silence = AdminClient.noAnswer([])
         let unnamed = try ClusterAccess(try ConnectionOptions.parse([]), environment: environment)
         #expect(unnamed.endpoints == [AdminClient.defaultEndpoint] && unnamed.explained(silence).hint?.contains("-c shop") == true)
-        let deadServer = ClusterError(.unreachable, "db1 does not answer")
+        let deadServer = ToolError(.unreachable, "db1 does not answer")
         #expect(unnamed.explained(deadServer) == deadServer)
         for options in [["-c", "shop"], ["--admin", "http://other:1"]] {
             #expect(try ClusterAccess(try ConnectionOptions.parse(options), environment: environment).explained(silence) == silence)
@@ -155,4 +157,8 @@ import Testing
         let elsewhere = try ConnectionOptions.parse(["-c", "shop", "--admin", "http://other:1"])
         #expect(try ClusterAccess(elsewhere, environment: environment).replicaPasswordFile == nil)
     }
+}
+
+extension ClusterFile {
+    init(parsing text: String, path: String) throws(ToolError) { try self.init(parsing: text, path: path, parseArchive: Self.archiveSetup) }
 }

@@ -22,16 +22,16 @@ import Testing
         var isReachable = true
     }
 
-    private static func ask(_ nodes: [Node], named: [String] = ["n1"], voters: [String] = ["n1", "n2", "n3"]) async throws(ClusterError)
+    private static func ask(_ nodes: [Node], named: [String] = ["n1"], voters: [String] = ["n1", "n2", "n3"]) async throws(ToolError)
         -> CommittedSet
     {
         return try await CommittedSet.ask(named.map { "http://\($0)" }, timeout: .milliseconds(150)) {
-            path, endpoint async throws(ClusterError) in
+            path, endpoint async throws(ToolError) in
             guard let node = nodes.first(where: { "http://\($0.address ?? $0.name)" == endpoint && $0.isReachable }) else {
-                throw ClusterError(.unreachable, endpoint)
+                throw ToolError(.unreachable, endpoint)
             }
             guard path == "/v1/status" else {
-                guard path == "/v1/entries/\(node.commit)" else { throw ClusterError(.failure, path) }
+                guard path == "/v1/entries/\(node.commit)" else { throw ToolError(.failure, path) }
                 return try AdminClient.Answer(
                     EntryAnswer(index: node.commit, term: node.entryTerm, kind: .noop, chain: "", payloadChecksum: 0), from: endpoint)
             }
@@ -61,7 +61,7 @@ import Testing
         var nodes = Self.healthy
         nodes[0].isReachable = false
         nodes[2].isReachable = false
-        await #expect { try await Self.ask(nodes, named: ["n2"]) } throws: { ($0 as? ClusterError)?.code == .unreachable }
+        await #expect { try await Self.ask(nodes, named: ["n2"]) } throws: { ($0 as? ToolError)?.code == .unreachable }
     }
 
     @Test func `the answer of a leader is not accepted if others know a later term`() async {
@@ -70,27 +70,27 @@ import Testing
         nodes[0].leader = nil
         nodes[2].term = 4
         nodes[2].leader = nil
-        await #expect { try await Self.ask(nodes) } throws: { ($0 as? ClusterError)?.code == .unreachable }
+        await #expect { try await Self.ask(nodes) } throws: { ($0 as? ToolError)?.code == .unreachable }
     }
 
     @Test func `a new leader must have committed and applied an entry of its own term`() async {
         for change in [{ (node: inout Node) in node.entryTerm = 2 }, { $0.applied = 8 }] {
             var nodes = Self.healthy
             change(&nodes[1])
-            await #expect { try await Self.ask(nodes) } throws: { ($0 as? ClusterError)?.code == .timedOut }
+            await #expect { try await Self.ask(nodes) } throws: { ($0 as? ToolError)?.code == .timedOut }
         }
     }
 
     @Test func `nodes of two clusters are refused`() async {
         var nodes = Self.healthy
         nodes[2].cluster = "d"
-        await #expect { try await Self.ask(nodes, named: ["n1", "n3"]) } throws: { ($0 as? ClusterError)?.code == .usage }
+        await #expect { try await Self.ask(nodes, named: ["n1", "n3"]) } throws: { ($0 as? ToolError)?.code == .usage }
     }
 
     @Test func `nodes of two clusters are refused even if they have the same name`() async {
         for term: UInt64 in [2, 4] {
             let nodes = Self.healthy + [Node(name: "n1", leader: "n1", term: term, cluster: "d", address: "other")]
-            await #expect { try await Self.ask(nodes, named: ["n1", "other"]) } throws: { ($0 as? ClusterError)?.code == .usage }
+            await #expect { try await Self.ask(nodes, named: ["n1", "other"]) } throws: { ($0 as? ToolError)?.code == .usage }
         }
     }
 

@@ -1,8 +1,11 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import Foundation
 import Testing
 
+@testable import ClusterSetup
+@testable import Job
 @testable import kingbus_ctl
 
 @Suite struct ConfigurationFileTests {
@@ -35,7 +38,7 @@ import Testing
         ("admin: [http://a:1]", "line 1: a value cannot begin with '['"), ("tls-ca: 'topsecret", "line 1: the quotes"),
         ("tls-ca: a\n- topsecret", "line 2: only admin can have a list"), (" admin: http://a:1", "line 1: this is not a setting"),
     ]) func `an error names the file and the line, and shows no value`(text: String, message: String) throws {
-        let error = try #require(throws: ClusterError.self) { try parse(text) }
+        let error = try #require(throws: ToolError.self) { try parse(text) }
         #expect(error.code == .usage)
         #expect(error.message.hasPrefix("/home/me/.config/kingbus/ctl.yaml, " + message))
         #expect(!error.description.contains("topsecret") && !error.description.contains("0123456789"))
@@ -53,7 +56,7 @@ import Testing
         }
 
         #expect(try access() == ClusterAccess(endpoints: ["http://file:1"], tokenFile: "/file", authority: "/file"))
-        let refusal = ClusterError(.notPermitted, "it needs a token")
+        let refusal = ToolError(.notPermitted, "it needs a token")
         let other = try access("--admin", "http://other:1")
         #expect(other.tokenFile == nil && other.explained(refusal).description.contains("only to the addresses in that file"))
         #expect(try access().explained(refusal) == refusal)

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import TestSupport
 import Testing
 
@@ -13,7 +14,7 @@ import Testing
         let file = try ConfigurationFile(reading: try folder.write(bytes, "ctl.yaml"), home: nil)
         #expect(file[.admin] == "http://a:1")
         let path = try folder.write(bytes + [UInt8(ascii: "x")], "ctl.yaml")
-        let error = #expect(throws: ClusterError.self) { try ConfigurationFile(reading: path, home: nil) }
+        let error = #expect(throws: ToolError.self) { try ConfigurationFile(reading: path, home: nil) }
         #expect(error?.code == .usage && error?.message == "\(path) is too large for a configuration file")
     }
 }

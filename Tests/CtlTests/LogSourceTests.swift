@@ -3,6 +3,7 @@ import Common
 import Testing
 
 @testable import Archive
+@testable import DataRecovery
 @testable import kingbus_ctl
 
 private let source = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
@@ -24,11 +25,11 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
         let cause = ArchiveError(.missing, "object", "it is gone")
         let hole = ArchiveHole(indexes: 4..<7, gtids: try GTIDSet(parsing: "\(source):4-6"), cause: cause, isCold: false)
         let (early, late) = (try GTIDSet(parsing: "\(source):1"), try GTIDSet(parsing: "\(source):1-6"))
-        let codes = try await AdminClient.with([], tool: "test") { client async throws(ClusterError) in
+        let codes = try await AdminClient.with([], tool: "test") { client async throws(ToolError) in
             let log = LogSource(client: client, holes: [hole], lastHole: cause)
             return [(early, cut(after: 3)), (late, cut(after: 8)), (early, cut(after: 8)), (late, cut(after: 8, isEnd: true))].map {
                 held, cut in
-                do throws(ClusterError) { try log.checkReplay(after: held, to: cut) } catch { return error.code.rawValue }
+                do throws(ToolError) { try log.checkReplay(after: held, to: cut) } catch { return error.code.exitCode }
                 return 0
             }
         }
@@ -63,8 +64,8 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
             page.searchedFrom = transaction(number - 10)
             return page
         }
-        return await TableSearch(after: page(before: 50), timeout: timeout) { gtid async throws(ClusterError) in
-            guard gtid.number > 10 else { throw ClusterError(.damaged, "a hole") }
+        return await TableSearch(after: page(before: 50), timeout: timeout) { gtid async throws(ToolError) in
+            guard gtid.number > 10 else { throw ToolError(.damaged, "a hole") }
             return page(before: Int(gtid.number))
         }
     }

@@ -6,6 +6,7 @@ import LogFormat
 import TestSupport
 import Testing
 
+@testable import DataRecovery
 @testable import kingbus_ctl
 
 /// `kingbus-ctl recover` and `kingbus-ctl backup`.
@@ -39,7 +40,7 @@ import Testing
     @Test func `the option and a node's data directory are required`() throws {
         #expect(throws: (any Error).self) { try RecoverCommand.parse(["/data"]) }
         let folder = try TemporaryFolder()
-        #expect(throws: ClusterError.self) { try RemainingNode(folder.path("")) }
+        #expect(throws: ToolError.self) { try RemainingNode(folder.path("")) }
         #expect(try folder.names == [])
     }
 

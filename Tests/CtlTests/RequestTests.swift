@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Testing
 
+@testable import ClusterSetup
 @testable import kingbus_ctl
 
 /// Requests as nodes get them. Release 0.1.0 refuses keys that it does not know, so optional ones must be left out.

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 
 extension StatusAnswer {
     /// A status for tests of requests to several nodes.
@@ -24,7 +25,7 @@ extension StatusAnswer {
 }
 
 extension AdminClient.Answer {
-    init(_ value: some Encodable, from endpoint: String) throws(ClusterError) {
+    init(_ value: some Encodable, from endpoint: String) throws(ToolError) {
         self.init(endpoint: endpoint, body: try JSON.encode(value))
     }
 }

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import Foundation
 import Testing
 
@@ -17,8 +18,8 @@ import Testing
 
     @Test("a file without a secret is refused, and the error shows none of its text", arguments: ["", "\n", "\nsecret"])
     func empty(text: String) {
-        let error = #expect(throws: ClusterError.self) { try read(text) }
+        let error = #expect(throws: ToolError.self) { try read(text) }
         #expect(error.map { "\($0)".contains("is empty") && !"\($0)".contains("\nsecret") } == true)
-        #expect(throws: ClusterError.self) { try SecretFile.read("/nonexistent/secret") }
+        #expect(throws: ToolError.self) { try SecretFile.read("/nonexistent/secret") }
     }
 }

@@ -3,6 +3,7 @@ import Common
 import LogFormat
 import Testing
 
+@testable import Job
 @testable import kingbus_ctl
 
 /// The status of a healthy cluster as JSON, with changes.

@@ -1,6 +1,8 @@
 import ClusterAPI
+import Common
 import Testing
 
+@testable import Job
 @testable import kingbus_ctl
 
 @Suite struct TopTests {
@@ -95,7 +97,7 @@ import Testing
         let before = try #require(picture.view(at: start))
         #expect(before.status.members.allSatisfy(\.reachable) && before.outcome == .success)
         // n1 leads and is killed. n3 is frozen.
-        picture.add(ClusterError(.unreachable, "http://n1:1 (Connection refused)"), from: "http://n1:1")
+        picture.add(ToolError(.unreachable, "http://n1:1 (Connection refused)"), from: "http://n1:1")
         picture.add(status("n2"), from: "http://n2:1", at: start + .seconds(2))
         let view = try #require(picture.view(at: start + .seconds(2)))
         #expect(view.status.node == "n2")

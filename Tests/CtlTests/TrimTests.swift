@@ -50,7 +50,7 @@ import Testing
         let status = ServerStatus(
             name: "db1", address: "db1:3306", serverUUID: uuid, role: .left, standing: .left, priority: 100, version: nil, readOnly: nil,
             lagSeconds: nil, missingGTIDSet: nil, surplusGTIDSet: nil, reachedBy: [], problems: [])
-        let accept: BinlogTrim.Claim = { (name, content) async throws(ClusterError) in
+        let accept: BinlogTrim.Claim = { (name, content) async throws(ToolError) in
             #expect(name == "db1" && content.earlierGTIDSet == "\(set("1-4"))")
             let own = (try? GTIDSet(parsing: content.gtidSet)) ?? GTIDSet()
             return TrimAnswer(gtidSet: "\(own.subtracting(set(log)))")
@@ -117,10 +117,10 @@ import Testing
         result = try await Self.trim(server, log: "1-6", uuid: "another")
         #expect(result.reason?.hasPrefix("the server is not registered") == true)
         result = try await Self.trim(
-            server, log: "", claim: { (_, _) async throws(ClusterError) in throw ClusterError(.failure, "it is the primary") })
+            server, log: "", claim: { (_, _) async throws(ToolError) in throw ToolError(.failure, "it is the primary") })
         #expect(result.reason == "it is the primary" && !result.needsAttention)
         result = try await Self.trim(
-            server, log: "", claim: { (_, _) async throws(ClusterError) in throw ClusterError(.unreachable, "no node answers") })
+            server, log: "", claim: { (_, _) async throws(ToolError) in throw ToolError(.unreachable, "no node answers") })
         #expect(result.reason == "no node answers" && result.needsAttention)
         #expect(try server.current == server.binlog)
     }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import NIOHTTP1
 import Testing
 import ToolArguments
@@ -56,7 +57,7 @@ import ToolArguments
         #expect(
             AdminClient.failure(.conflict, body, "http://n1").json
                 == #"{"error":{"code":"conflict","hint":"h","message":"http:\/\/n1: m"}}"#)
-        #expect(ClusterError(.timedOut, "m").json == #"{"error":{"code":"timed_out","hint":"","message":"m"}}"#)
+        #expect(ToolError(.timedOut, "m").json == #"{"error":{"code":"timed_out","hint":"","message":"m"}}"#)
     }
 
     @Test func `completion asks the cluster that the typed options name`() {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import Foundation
 import Testing
 
@@ -40,7 +41,7 @@ import Testing
             #expect(warnings.count == warningCount)
         }
         try Data("s3cr\u{e9}t\n".unicodeScalars.map { UInt8($0.value) }).write(to: URL(filePath: path))
-        let error = #expect(throws: ClusterError.self) { try command.newPassword.read(for: "repl") { _ in } }
+        let error = #expect(throws: ToolError.self) { try command.newPassword.read(for: "repl") { _ in } }
         #expect(error?.message == "the password is not valid UTF-8")
         for body in [UserAddition(name: "r", password: "s3cret"), PasswordChange(name: "r", password: "s3cret")] as [any RequestParameters]
         {

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import Testing
 
 @testable import kingbus_ctl
@@ -14,10 +15,10 @@ import Testing
         /// Addresses of nodes that cannot be reached at the one that the cluster knows.
         var moved: [String: String] = [:]
 
-        func answer(_ path: String, _ endpoint: String) throws(ClusterError) -> AdminClient.Answer {
+        func answer(_ path: String, _ endpoint: String) throws(ToolError) -> AdminClient.Answer {
             guard let name = moved[endpoint] ?? applied.keys.first(where: { "http://\($0):1" == endpoint }), !silent.contains(name),
                 moved[endpoint] != nil || !moved.values.contains(name)
-            else { throw ClusterError(.unreachable, "\(endpoint) (Connection refused)") }
+            else { throw ToolError(.unreachable, "\(endpoint) (Connection refused)") }
             guard path != "/v1/status" else {
                 let last = applied[name] ?? 0
                 return try AdminClient.Answer(
@@ -26,7 +27,7 @@ import Testing
                         members: applied.keys.sorted().map { ($0, "\($0):1") }), from: endpoint)
             }
             let index = UInt64(path.split(separator: "/").last ?? "") ?? 0
-            guard index >= purgedBelow[name] ?? 1 else { throw ClusterError(.failure, "\(endpoint): entry \(index) is purged here") }
+            guard index >= purgedBelow[name] ?? 1 else { throw ToolError(.failure, "\(endpoint): entry \(index) is purged here") }
             let isOwn = index >= differsFrom[name] ?? .max
             return try AdminClient.Answer(
                 EntryAnswer(index: index, term: 3, kind: .events, chain: "\(isOwn ? name : "all")\(index)", payloadChecksum: 1),
@@ -35,7 +36,7 @@ import Testing
     }
 
     private func verify(_ cluster: Cluster, endpoints: [String] = ["http://n1:1"]) async throws -> Agreement {
-        try await ClusterVerification(endpoints: endpoints) { path, endpoint throws(ClusterError) in try cluster.answer(path, endpoint) }
+        try await ClusterVerification(endpoints: endpoints) { path, endpoint throws(ToolError) in try cluster.answer(path, endpoint) }
             .run()
     }
 
@@ -104,7 +105,7 @@ import Testing
 
     @Test("it is an error if no node answers")
     func nobody() async throws {
-        let error = await #expect(throws: ClusterError.self) { try await verify(Cluster(silent: ["n1", "n2", "n3"])) }
+        let error = await #expect(throws: ToolError.self) { try await verify(Cluster(silent: ["n1", "n2", "n3"])) }
         #expect(error?.code == .unreachable)
     }
 

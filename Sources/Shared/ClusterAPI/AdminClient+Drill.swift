@@ -1,15 +1,17 @@
+import Common
+
 extension AdminClient {
     /// Checks that the cluster would record a drill of this client. A drill may take hours, so this is asked before it begins.
     ///
-    /// - Throws: ``ClusterError`` if a member's release is too old, or the token does not allow changes.
-    package func checkDrillReports() async throws(ClusterError) {
+    /// - Throws: ``ToolError`` if a member's release is too old, or the token does not allow changes.
+    package func checkDrillReports() async throws(ToolError) {
         var refusal: String?
-        do throws(ClusterError) { refusal = try await get("/v1/drill").decoded(DrillAnswer.self).refusal } catch {
-            guard error.reason == "not_found" else { throw error }
+        do throws(ToolError) { refusal = try await get("/v1/drill").decoded(DrillAnswer.self).refusal } catch {
+            guard error.apiCode == "not_found" else { throw error }
             refusal = "the release of the node that answers is too old to record a drill"
         }
         if let refusal {
-            throw ClusterError(.failure, refusal, hint: "upgrade the members one at a time, and try again", reason: "members_too_old")
+            throw ToolError(.failure, refusal, hint: "upgrade the members one at a time, and try again", apiCode: "members_too_old")
         }
         var report = DrillReport(failed: "none", reason: "it has not begun")
         report.dryRun = true

@@ -11,8 +11,8 @@ extension AdminClient {
     /// - Parameters:
     ///   - after: the search for a time begins in the segment in which a dump for this set would begin; nil for the whole log.
     ///   - listing: nodes of older releases refuse it.
-    /// - Throws: ``ClusterError``; for a GTID with the reason `gtid_purged` or `gtid_unknown`.
-    package func locate(_ target: LocateTarget, after: GTIDSet? = nil, listing: LocateListing? = nil) async throws(ClusterError) -> Answer {
+    /// - Throws: ``ToolError``; for a GTID with the API code `gtid_purged` or `gtid_unknown`.
+    package func locate(_ target: LocateTarget, after: GTIDSet? = nil, listing: LocateListing? = nil) async throws(ToolError) -> Answer {
         var query: [String] = []
         switch target {
         case .time(let microseconds): query.append("microseconds=\(microseconds)")
@@ -32,9 +32,9 @@ extension AdminClient {
         while true {
             do { return try await get("/v1/locate" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))) } catch {
                 if listing != nil, error.message.hasSuffix("is unknown") {
-                    throw ClusterError(.failure, error.message, hint: "the node runs an older release; upgrade it, or ask another one")
+                    throw ToolError(.failure, error.message, hint: "the node runs an older release; upgrade it, or ask another one")
                 }
-                guard error.reason == Self.searchingReason, !Task.isCancelled else { throw error }
+                guard error.apiCode == Self.searchingReason, !Task.isCancelled else { throw error }
             }
         }
     }

@@ -10,7 +10,7 @@ import Terminal
 
 /// Sends requests to a cluster's HTTP API, through any of its nodes.
 ///
-///     let status = try await AdminClient.with(["http://n1:8707"], tool: "kingbus-ctl") { client async throws(ClusterError) in
+///     let status = try await AdminClient.with(["http://n1:8707"], tool: "kingbus-ctl") { client async throws(ToolError) in
 ///         try await client.get("/v1/status").decoded(StatusAnswer.self)
 ///     }
 package struct AdminClient: Sendable {
@@ -50,9 +50,9 @@ package struct AdminClient: Sendable {
             self.body = body
         }
 
-        package func decoded<Value: Decodable>(_ type: Value.Type = Value.self) throws(ClusterError) -> Value {
+        package func decoded<Value: Decodable>(_ type: Value.Type = Value.self) throws(ToolError) -> Value {
             do { return try JSON.decode(type, from: body) } catch {
-                throw ClusterError(
+                throw ToolError(
                     .failure, "\(endpoint): this version does not understand the answer (\(error))",
                     hint: "use the version that the node runs"
                 )
@@ -69,21 +69,21 @@ package struct AdminClient: Sendable {
     package static let defaultEndpoint = "http://127.0.0.1:8707"
 
     /// Reads addresses separated by commas, and removes slashes at their ends.
-    package static func endpoints(parsing text: String) throws(ClusterError) -> [String] {
+    package static func endpoints(parsing text: String) throws(ToolError) -> [String] {
         var endpoints: [String] = []
         for item in text.split(separator: ",") {
             guard !item.contains("@") else {
-                throw ClusterError(
+                throw ToolError(
                     .usage, "an admin address has no user and no password", hint: "write the token to a file, and name the file")
             }
             var url = item.drop { $0 == " " }
             while url.last == "/" || url.last == " " { url.removeLast() }
             guard let scheme = ["http://", "https://"].first(where: { url.hasPrefix($0) }), url.count > scheme.count,
                 !url.dropFirst(scheme.count).contains(where: { "/?# ".contains($0) })
-            else { throw ClusterError(.usage, "'\(item)' is not an admin address like \(defaultEndpoint)") }
+            else { throw ToolError(.usage, "'\(item)' is not an admin address like \(defaultEndpoint)") }
             endpoints.append(String(url))
         }
-        guard !endpoints.isEmpty else { throw ClusterError(.usage, "no admin address is given; one looks like \(defaultEndpoint)") }
+        guard !endpoints.isEmpty else { throw ToolError(.usage, "no admin address is given; one looks like \(defaultEndpoint)") }
         return endpoints
     }
 
@@ -98,8 +98,8 @@ package struct AdminClient: Sendable {
     ///   - timeout: the longest time to wait for an answer.
     package static func with<Result: Sendable>(
         _ endpoints: [String], token: String? = nil, authority: String? = nil, tool: String, option: String = "--admin",
-        logLevel: LogLevel = .notice, timeout: Duration = .seconds(10), _ body: (AdminClient) async throws(ClusterError) -> Result
-    ) async throws(ClusterError) -> Result {
+        logLevel: LogLevel = .notice, timeout: Duration = .seconds(10), _ body: (AdminClient) async throws(ToolError) -> Result
+    ) async throws(ToolError) -> Result {
         var configuration = HTTPClient.Configuration(redirectConfiguration: .disallow)
         // Otherwise the library retries an address that refuses connections until the timeout.
         configuration.connectionPool.retryConnectionEstablishment = false
@@ -107,14 +107,14 @@ package struct AdminClient: Sendable {
             do {
                 configuration.tlsConfiguration = .makeClientConfiguration()
                 configuration.tlsConfiguration?.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority))
-            } catch { throw ClusterError(.usage, "the certificates in \(authority) cannot be read: \(ConnectionReason.describe(error))") }
+            } catch { throw ToolError(.usage, "the certificates in \(authority) cannot be read: \(ConnectionReason.describe(error))") }
         }
         let http = HTTPClients(configuration, connectTimeout: connectTimeout)
         let client = AdminClient(
             endpoints: endpoints, token: token, http: http, tool: tool, option: option, threshold: logLevel,
             requestTimeout: TimeAmount(timeout))
-        let outcome: Swift.Result<Result, ClusterError>
-        do throws(ClusterError) { outcome = .success(try await body(client)) } catch { outcome = .failure(error) }
+        let outcome: Swift.Result<Result, ToolError>
+        do throws(ToolError) { outcome = .success(try await body(client)) } catch { outcome = .failure(error) }
         http.shutDown()
         return try outcome.get()
     }
@@ -128,7 +128,7 @@ package struct AdminClient: Sendable {
     /// - Returns: the first answer if none is.
     package func get(
         _ path: String, isCurrent: @escaping @Sendable (Answer) -> Bool = \.hasLeader
-    ) async throws(ClusterError) -> Answer {
+    ) async throws(ToolError) -> Answer {
         let first = try await send(.GET, path)
         guard !isCurrent(first) else { return first }
         return await withTaskGroup(of: Answer?.self) { group in
@@ -142,7 +142,7 @@ package struct AdminClient: Sendable {
     }
 
     /// Asks one node only.
-    package func get(_ path: String, from endpoint: String) async throws(ClusterError) -> Answer {
+    package func get(_ path: String, from endpoint: String) async throws(ToolError) -> Answer {
         try await send(.GET, path, nil, to: endpoint)
     }
 
@@ -153,26 +153,26 @@ package struct AdminClient: Sendable {
     ///   - isRetried: whether to ask the node even if it was silent a moment ago.
     package func get(
         _ path: String, from endpoint: String, within time: Duration, isRetried: Bool = false
-    ) async throws(ClusterError) -> Answer {
+    ) async throws(ToolError) -> Answer {
         try await send(.GET, path, nil, to: endpoint, within: min(TimeAmount(time), requestTimeout), isRetried: isRetried)
     }
 
     // Every change is idempotent or names the version that it replaces. So if one node fails, the client can send the change to another.
 
-    package func put(_ path: String, _ body: some RequestParameters) async throws(ClusterError) -> Answer {
+    package func put(_ path: String, _ body: some RequestParameters) async throws(ToolError) -> Answer {
         try await send(.PUT, path, try JSON.encode(body))
     }
 
-    package func post(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ClusterError) -> Answer {
+    package func post(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ToolError) -> Answer {
         try await send(.POST, path, try JSON.encode(body))
     }
 
     /// Asks one node only.
-    package func post(_ path: String, _ body: some RequestParameters, to endpoint: String) async throws(ClusterError) -> Answer {
+    package func post(_ path: String, _ body: some RequestParameters, to endpoint: String) async throws(ToolError) -> Answer {
         try await send(.POST, path, try JSON.encode(body), to: endpoint)
     }
 
-    package func delete(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ClusterError) -> Answer {
+    package func delete(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ToolError) -> Answer {
         try await send(.DELETE, path, try JSON.encode(body))
     }
 
@@ -180,7 +180,7 @@ package struct AdminClient: Sendable {
     private static let newsTimeout = TimeAmount.seconds(40)
 
     /// Asks one node only, which may wait for news before it answers.
-    package func getNews(_ path: String, from endpoint: String) async throws(ClusterError) -> Answer {
+    package func getNews(_ path: String, from endpoint: String) async throws(ToolError) -> Answer {
         try await send(.GET, path, nil, to: endpoint, within: Self.newsTimeout)
     }
 
@@ -188,11 +188,11 @@ package struct AdminClient: Sendable {
     package static func encoded(pathPart name: String) -> String { PercentCoding.encoded(name) }
 
     /// Asks the nodes in turn until one answers.
-    private func send(_ method: HTTPMethod, _ path: String, _ body: [UInt8]? = nil) async throws(ClusterError) -> Answer {
+    private func send(_ method: HTTPMethod, _ path: String, _ body: [UInt8]? = nil) async throws(ToolError) -> Answer {
         await findAnsweringNode()
-        var failures: [ClusterError] = []
+        var failures: [ToolError] = []
         for endpoint in known.addresses.withLock({ $0.ordered(endpoints) }) {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 return try await send(method, path, body, to: endpoint, isRetried: endpoints.count == 1)
             } catch {
                 guard error.code == .unreachable else { throw error }
@@ -216,7 +216,7 @@ package struct AdminClient: Sendable {
     ///
     /// - Parameter name: the name that the cluster must have; nil for any.
     /// - Throws: if the addresses lead to two clusters.
-    package func identify(named name: String?) async throws(ClusterError) {
+    package func identify(named name: String?) async throws(ToolError) {
         async let ready: Void = findAnsweringNode()
         let found = await withTaskGroup(of: (String, ClusterAnswer?)?.self) { group in
             for endpoint in endpoints {
@@ -236,11 +236,11 @@ package struct AdminClient: Sendable {
         }
         await ready
         if let first = found.first, let other = found.first(where: { $0.cluster.id != first.cluster.id }) {
-            throw ClusterError(
+            throw ToolError(
                 .failure,
                 "the addresses lead to two clusters: \(first.endpoint) belongs to \(first.cluster.shownName), and \(other.endpoint) to "
                     + other.cluster.shownName, hint: "correct the addresses of \(option), or those in the file that names them",
-                reason: "other_cluster")
+                apiCode: "other_cluster")
         }
         let first = found.first?.cluster
         known.cluster.withLock { $0 = (name ?? first?.id).map { ($0, name ?? first?.name) } }
@@ -290,10 +290,10 @@ package struct AdminClient: Sendable {
     /// The error for requests that no node has answered.
     ///
     /// - Parameter failures: the error of each node that was asked.
-    package static func noAnswer(_ failures: [ClusterError], option: String = "--admin") -> ClusterError {
+    package static func noAnswer(_ failures: [ToolError], option: String = "--admin") -> ToolError {
         // If a node answered with an error, that error helps more than a list of the silent nodes.
         if let answered = failures.last(where: { $0.hint != nil }) { return answered }
-        return ClusterError(
+        return ToolError(
             .unreachable, "no node answers: \(failures.map(\.message).joined(separator: ", "))",
             hint: "check that kingbus-node runs, and name its --admin-listen address with \(option)")
     }
@@ -302,7 +302,7 @@ package struct AdminClient: Sendable {
     private func send(
         _ method: HTTPMethod, _ path: String, _ body: [UInt8]?, to endpoint: String, within time: TimeAmount? = nil,
         isRetried: Bool = false, isNoted: Bool = true
-    ) async throws(ClusterError) -> Answer {
+    ) async throws(ToolError) -> Answer {
         let (start, time) = (ContinuousClock.now, time ?? requestTimeout)
         if !isRetried, let error = known.addresses.withLock({ $0.silence(of: endpoint, at: start) }) { throw error }
         var request = HTTPClientRequest(url: endpoint + path)
@@ -326,9 +326,9 @@ package struct AdminClient: Sendable {
             hasLeader = !response.headers.contains(name: Self.noLeaderHeader)
             bytes = Array(buffer: try await response.body.collect(upTo: Self.maxAnswerBytes))
         } catch let error as NIOTooManyBytesError {
-            throw ClusterError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
+            throw ToolError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
         } catch {
-            var failure = ClusterError(
+            var failure = ToolError(
                 .unreachable, "\(endpoint) (\(Self.reason(error, within: time))\(Self.schemeAdvice(error, endpoint)))")
             failure.isUnknownName = (error as? LookupError) == LookupError.unknownName
             http.forgetAddress(of: endpoint)
@@ -356,23 +356,23 @@ package struct AdminClient: Sendable {
     }()
 
     /// The error that a node's answer reports.
-    package static func failure(_ status: HTTPResponseStatus, _ body: [UInt8], _ endpoint: String) -> ClusterError {
+    package static func failure(_ status: HTTPResponseStatus, _ body: [UInt8], _ endpoint: String) -> ToolError {
         let known = (try? JSON.decode(ErrorAnswer.self, from: body))?.error
         let message = "\(endpoint): \(known?.message ?? "HTTP \(status.code) \(status.reasonPhrase)")"
         let hint = known.flatMap { $0.hint.isEmpty ? nil : $0.hint }
         switch status {
         case .unauthorized, .forbidden:
-            return ClusterError(.notPermitted, message, hint: hint ?? "give the admin token with --token-file", reason: known?.code)
-        case .gatewayTimeout: return ClusterError(.timedOut, message, hint: hint, reason: known?.code)
+            return ToolError(.notPermitted, message, hint: hint ?? "give the admin token with --token-file", apiCode: known?.code)
+        case .gatewayTimeout: return ToolError(.timedOut, message, hint: hint, apiCode: known?.code)
         // A node that has just started or is cut off. Others may know a leader.
         case .serviceUnavailable where known?.code == "no_leader":
-            return ClusterError(.unreachable, message, hint: hint, reason: known?.code)
+            return ToolError(.unreachable, message, hint: hint, apiCode: known?.code)
         // The tools only use paths that nodes of their own release have. Other nodes may run that already.
         case .notFound where known?.code == "not_found":
-            return ClusterError(
+            return ToolError(
                 .unreachable, "\(endpoint): the node runs an older release, which cannot do this",
-                hint: "upgrade it, or name the address of an upgraded node", reason: known?.code)
-        default: return ClusterError(.failure, message, hint: hint, reason: known?.code)
+                hint: "upgrade it, or name the address of an upgraded node", apiCode: known?.code)
+        default: return ToolError(.failure, message, hint: hint, apiCode: known?.code)
         }
     }
 

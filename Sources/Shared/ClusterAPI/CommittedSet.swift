@@ -9,7 +9,7 @@ import MySQLWire
 /// 1. Before: the leader has committed an entry of its own term. It then has everything that earlier leaders committed.
 /// 2. After: a majority of the voters have not seen a later term. A later leader would have needed the votes of a majority.
 package struct CommittedSet: Sendable {
-    package typealias Get = @Sendable (_ path: String, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer
+    package typealias Get = @Sendable (_ path: String, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer
 
     package let gtidSet: GTIDSet
     package let leader: String
@@ -26,10 +26,10 @@ package struct CommittedSet: Sendable {
     /// - Parameter timeout: how long to ask again if they do not.
     package static func ask(
         _ endpoints: [String], timeout: Duration = .seconds(10), get: Get
-    ) async throws(ClusterError) -> CommittedSet {
+    ) async throws(ToolError) -> CommittedSet {
         let end = ContinuousClock.now + timeout
         while true {
-            do throws(ClusterError) { return try await askOnce(endpoints, get) } catch {
+            do throws(ToolError) { return try await askOnce(endpoints, get) } catch {
                 guard error.code == .unreachable || error.code == .timedOut, ContinuousClock.now < end else { throw error }
             }
             // If the task is cancelled, the next attempt reports it.
@@ -37,16 +37,16 @@ package struct CommittedSet: Sendable {
         }
     }
 
-    private static func askOnce(_ endpoints: [String], _ get: Get) async throws(ClusterError) -> CommittedSet {
+    private static func askOnce(_ endpoints: [String], _ get: Get) async throws(ToolError) -> CommittedSet {
         let first = try await answers(endpoints, get)
         guard let known = first.max(by: { $0.status.term < $1.status.term }) else {
-            throw ClusterError(
+            throw ToolError(
                 .unreachable, "no node answers: \(endpoints.joined(separator: ", "))",
                 hint: "check that kingbus-node runs, and name its --admin-listen address")
         }
         // Nodes of two clusters may have the same name.
         guard first.allSatisfy({ $0.status.clusterID == known.status.clusterID }) else {
-            throw ClusterError(.usage, "the addresses belong to nodes of different clusters")
+            throw ToolError(.usage, "the addresses belong to nodes of different clusters")
         }
         let scheme = known.endpoint.hasPrefix("https://") ? "https://" : "http://"
         let all =
@@ -57,24 +57,24 @@ package struct CommittedSet: Sendable {
         let found = byName(first + (try await answers(all, get)), of: known.status.clusterID).values
         let term = found.map(\.status.term).max() ?? 0
         guard let (status, endpoint) = found.first(where: { $0.status.leader == $0.status.node && $0.status.term == term }) else {
-            throw ClusterError(.unreachable, "no node that answers leads in term \(term)", hint: "name all nodes, or wait for an election")
+            throw ToolError(.unreachable, "no node that answers leads in term \(term)", hint: "name all nodes, or wait for an election")
         }
         let entry = try await get("/v1/entries/\(status.commitIndex)", endpoint).decoded(EntryAnswer.self)
         guard entry.term == term else {
-            throw ClusterError(.timedOut, "\(status.node) has not committed anything in term \(term) yet")
+            throw ToolError(.timedOut, "\(status.node) has not committed anything in term \(term) yet")
         }
         // The set must be read after that entry was.
         let leader = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
         // A follower with readers may know of a commit before the leader does.
         let commitIndex = found.reduce(leader.commitIndex) { max($0, $1.status.commitIndex) }
         guard leader.leader == leader.node, leader.term == term, leader.appliedIndex >= commitIndex else {
-            throw ClusterError(.timedOut, "\(status.node) has not applied everything that it committed in term \(term)")
+            throw ToolError(.timedOut, "\(status.node) has not applied everything that it committed in term \(term)")
         }
         let voters = leader.members.filter { $0.role != .learner }.map(\.name)
         let last = byName(try await answers(all, get), of: leader.clusterID)
         let agreeing = voters.filter { name in last[name].map { $0.status.term <= term } ?? false }
         guard 2 * agreeing.count > voters.count else {
-            throw ClusterError(
+            throw ToolError(
                 .unreachable, "only \(agreeing.count) of \(voters.count) voters confirm that \(leader.node) leads, which is not a majority",
                 hint: "name all nodes' --admin-listen addresses")
         }
@@ -83,16 +83,16 @@ package struct CommittedSet: Sendable {
             return CommittedSet(
                 gtidSet: try GTIDSet(parsing: leader.executedGTIDSet), leader: leader.node, term: term, index: leader.commitIndex,
                 upstream: leader.upstream.state == .stopped ? nil : upstream)
-        } catch { throw ClusterError(.failure, "\(endpoint): its executed GTID set cannot be read: \(error)") }
+        } catch { throw ToolError(.failure, "\(endpoint): its executed GTID set cannot be read: \(error)") }
     }
 
     private typealias Answer = (status: StatusAnswer, endpoint: String)
 
     /// The answers of all nodes that can be reached.
-    private static func answers(_ endpoints: [String], _ get: Get) async throws(ClusterError) -> [Answer] {
+    private static func answers(_ endpoints: [String], _ get: Get) async throws(ToolError) -> [Answer] {
         var answers: [Answer] = []
         for endpoint in endpoints {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
                 answers.append((status, endpoint))
             } catch { guard error.code == .unreachable || error.code == .timedOut else { throw error } }
@@ -108,7 +108,7 @@ package struct CommittedSet: Sendable {
 
 extension AdminClient {
     /// Asks the cluster for everything that it has committed.
-    package func committedSet() async throws(ClusterError) -> CommittedSet {
-        try await CommittedSet.ask(endpoints) { path, endpoint async throws(ClusterError) in try await get(path, from: endpoint) }
+    package func committedSet() async throws(ToolError) -> CommittedSet {
+        try await CommittedSet.ask(endpoints) { path, endpoint async throws(ToolError) in try await get(path, from: endpoint) }
     }
 }

@@ -1,3 +1,4 @@
+import Common
 import FoundationEssentials
 
 /// JSON as the tools send and print it: keys are sorted, so that equal values are equal bytes.
@@ -6,9 +7,9 @@ package enum JSON {
         try JSONDecoder().decode(type, from: Data(bytes))
     }
 
-    package static func encode(_ value: some Encodable) throws(ClusterError) -> [UInt8] {
+    package static func encode(_ value: some Encodable) throws(ToolError) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
-        do { return Array(try encoder.encode(value)) } catch { throw ClusterError(.failure, "the JSON cannot be written: \(error)") }
+        do { return Array(try encoder.encode(value)) } catch { throw ToolError(.failure, "the JSON cannot be written: \(error)") }
     }
 }

@@ -1,3 +1,5 @@
+import Common
+
 /// What a command has found out about the nodes' addresses, so that a silent one costs time only once.
 ///
 /// An address that refuses connections is asked again each time, because that costs nothing and the node may have started.
@@ -8,7 +10,7 @@ package struct KnownAddresses: Sendable {
     private static let longFailure = Duration.milliseconds(200)
     private static let memory = Duration.seconds(5)
 
-    private var silent: [String: (error: ClusterError, until: Instant)] = [:]
+    private var silent: [String: (error: ToolError, until: Instant)] = [:]
     /// The address that answered last.
     private var answering: String?
 
@@ -23,13 +25,13 @@ package struct KnownAddresses: Sendable {
     }
 
     /// - Parameter time: how long the request took to fail.
-    package mutating func failed(_ endpoint: String, _ error: ClusterError, after time: Duration, at now: Instant) {
+    package mutating func failed(_ endpoint: String, _ error: ToolError, after time: Duration, at now: Instant) {
         if answering == endpoint { answering = nil }
         silent[endpoint] = time > Self.longFailure ? (error, now + Self.memory) : nil
     }
 
     /// The error of an address that was silent a moment ago; nil if the address can be asked.
-    package func silence(of endpoint: String, at now: Instant) -> ClusterError? {
+    package func silence(of endpoint: String, at now: Instant) -> ToolError? {
         guard let known = silent[endpoint], now < known.until else { return nil }
         return known.error
     }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import Job
 
 /// The archive as text for people.
 extension ArchiveAnswer {

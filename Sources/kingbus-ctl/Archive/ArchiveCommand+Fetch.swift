@@ -2,6 +2,8 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
+import Job
 import LogFormat
 import LogStore
 import Terminal
@@ -74,32 +76,30 @@ extension ArchiveCommand {
             return (filter, [start, end].compactMap(\.self))
         }
 
-        func read() throws(ClusterError) {
+        func read() throws(ToolError) {
             let (filter, typed): (TransactionFilter, [TypedTime])
-            do { (filter, typed) = try times() } catch { throw ClusterError(.usage, error.message) }
+            do { (filter, typed) = try times() } catch { throw ToolError(.usage, error.message) }
             if let warning = TypedTime.warning(forTimeZone: timeZone) {
                 LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
             }
             for time in typed { time.report(connection) }
             var files: [FetchedFile] = []
-            do throws(ToolError) {
-                let input = try ArchiveInput(url, try access.store(at: url), selecting: filter, margin: 0) {
-                    LogLevel.warning.logLine($0, tool: "kingbus-ctl", threshold: connection.logLevel)
-                }
-                var series = ArchiveSeries(of: input, readsToEnd: false)
-                try prepareFolder()
-                try checkFolder(isOf: input)
-                while let part = try series.next(), !part.followsGap {
-                    let file = try fetch(part, to: "\(folder)/\(part.fileName)")
-                    files.append(file)
-                    guard connection.output == .table else { continue }
-                    Terminal.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", already there")\n".utf8))
-                }
-            } catch { throw ClusterError(error) }
+            let input = try ArchiveInput(url, try access.store(at: url), selecting: filter, margin: 0) {
+                LogLevel.warning.logLine($0, tool: "kingbus-ctl", threshold: connection.logLevel)
+            }
+            var series = ArchiveSeries(of: input, readsToEnd: false)
+            try prepareFolder()
+            try checkFolder(isOf: input)
+            while let part = try series.next(), !part.followsGap {
+                let file = try fetch(part, to: "\(folder)/\(part.fileName)")
+                files.append(file)
+                guard connection.output == .table else { continue }
+                StandardStreams.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", already there")\n".utf8))
+            }
             if files.isEmpty {
                 LogLevel.warning.logLine("the archive has no segment with such times", tool: "kingbus-ctl", threshold: connection.logLevel)
             }
-            if connection.output == .json { Terminal.write(try JSON.encode(["files": files]) + [UInt8(ascii: "\n")]) }
+            if connection.output == .json { StandardStreams.write(try JSON.encode(["files": files]) + [UInt8(ascii: "\n")]) }
         }
 
         private func prepareFolder() throws(ToolError) {

@@ -3,6 +3,7 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import Job
 import ObjectStore
 
 extension ArchiveCommand {
@@ -31,22 +32,20 @@ extension ArchiveCommand {
 
         func validate() throws { _ = try access.url(url) }
 
-        func read() throws(ClusterError) {
+        func read() throws(ToolError) {
             let timelines: [ListedTimeline]
-            do throws(ToolError) {
-                let store = try access.store(at: url)
-                let named = store.store.url.timeline == nil ? nil : try store.timelineOfURL().id
-                do throws(ArchiveError) {
-                    let ids = if let named { [named] } else { try store.timelineIDs() }
-                    timelines = try ids.map { id throws(ArchiveError) in
-                        try ListedTimeline(id, in: store, keepsSegments: segments)
-                    }
-                } catch { throw ToolError(error) }
-                guard !timelines.isEmpty else { throw ToolError(.failure, file: store.location(of: ""), "there is no archive here") }
-            } catch { throw ClusterError(error) }
+            let store = try access.store(at: url)
+            let named = store.store.url.timeline == nil ? nil : try store.timelineOfURL().id
+            do throws(ArchiveError) {
+                let ids = if let named { [named] } else { try store.timelineIDs() }
+                timelines = try ids.map { id throws(ArchiveError) in
+                    try ListedTimeline(id, in: store, keepsSegments: segments)
+                }
+            } catch { throw ToolError(error) }
+            guard !timelines.isEmpty else { throw ToolError(.failure, file: store.location(of: ""), "there is no archive here") }
             switch connection.output {
-            case .json: Terminal.write(try JSON.encode(["timelines": timelines]) + [UInt8(ascii: "\n")])
-            case .table: Terminal.write(Array((segments ? Self.segmentTable(timelines) : Self.table(timelines)).text.utf8))
+            case .json: StandardStreams.write(try JSON.encode(["timelines": timelines]) + [UInt8(ascii: "\n")])
+            case .table: StandardStreams.write(Array((segments ? Self.segmentTable(timelines) : Self.table(timelines)).text.utf8))
             }
         }
 

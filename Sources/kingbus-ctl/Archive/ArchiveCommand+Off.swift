@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 
 extension ArchiveCommand {
     struct Off: CtlCommand {
@@ -16,7 +18,7 @@ extension ArchiveCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var confirmation: Confirmation
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let archive = try await client.get("/v1/archive").decoded(ArchiveAnswer.self)
             let change =
                 "Stops using \(archive.url ?? "the archive"); replicas can then no longer get what only the archive has"
@@ -24,7 +26,7 @@ extension ArchiveCommand {
                 + (archive.state == .off || archive.pendingBytes == 0
                     ? ""
                     : ". The nodes may purge at once what is not archived yet\(archive.pendingBytes.map { ": \(Wording.bytes($0))" } ?? "")")
-            guard try confirmation.allows(change, connection.output) else { return .success }
+            guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.changeArchive(.off))
         }
     }
@@ -52,14 +54,15 @@ extension ArchiveCommand {
         )
         var force = false
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if force || confirmation.dryRun {
-                let hidden = try await hiddenTransactions(.resume(ArchiveResumption(force: force, dryRun: true)), client, confirmation)
+                let hidden = try await client.hiddenTransactions(
+                    .resume(ArchiveResumption(force: force, dryRun: true)), connection.dialogue(with: confirmation))
                 let change =
                     "Begins a new timeline of the archive"
                     + (force ? "; another cluster that writes there pauses, and segments that the store lacks now are forgotten" : "")
                     + (hidden.map { "; \($0)" } ?? "")
-                guard try confirmation.allows(change, connection.output) else { return .success }
+                guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }
             return try printArchive(try await client.changeArchive(.resume(ArchiveResumption(force: force))))
         }

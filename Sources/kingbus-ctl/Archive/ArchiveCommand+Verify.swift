@@ -1,7 +1,9 @@
 import ArgumentParser
 import BinlogInput
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 
 extension ArchiveCommand {
     struct Verify: CtlCommand {
@@ -40,33 +42,31 @@ extension ArchiveCommand {
 
         func run() async throws {
             guard let url else { return try await runWithCluster() }
-            do throws(ClusterError) {
-                try await blocking { [self] () throws(ClusterError) in
+            do throws(ToolError) {
+                try await blocking { [self] () throws(ToolError) in
                     let verification: ArchiveVerification
-                    do throws(ToolError) { verification = try ArchiveVerification(try access.store(at: url), isQuick: quick) } catch {
-                        throw ClusterError(error)
-                    }
+                    verification = try ArchiveVerification(try access.store(at: url), isQuick: quick)
                     try report(verification)
                 }
             } catch {
                 error.report(as: connection.output)
-                throw ExitCode(error.code.rawValue)
+                throw ExitCode(error.code.exitCode)
             }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
-            let answer = try await client.whileArchiveWorks { () throws(ClusterError) in
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            let answer = try await client.whileArchiveWorks { () throws(ToolError) in
                 try await client.post("/v1/archive/verify")
             }
             try report(ArchiveVerification(try answer.decoded(ArchiveAnswer.self)))
             return .success
         }
 
-        private func report(_ verification: ArchiveVerification) throws(ClusterError) {
+        private func report(_ verification: ArchiveVerification) throws(ToolError) {
             try print(result: verification) { verification.text }
             let count = UInt64(verification.holes.count { !$0.accepted })
             guard count > 0 || !verification.problems.isEmpty else { return }
-            throw ClusterError(.damaged, count > 0 ? "the archive has \(Wording.count(count, "hole", "holes"))" : "the archive is damaged")
+            throw ToolError(.damaged, count > 0 ? "the archive has \(Wording.count(count, "hole", "holes"))" : "the archive is damaged")
         }
     }
 
@@ -88,11 +88,11 @@ extension ArchiveCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var confirmation: Confirmation
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let holes = try await client.get("/v1/archive").decoded(ArchiveAnswer.self).holes ?? []
             let lacking = holes.first { $0.firstIndex == firstIndex }?.gtidSet.map(Wording.set) ?? "the transactions"
             let change = "Gives up \(lacking) in the hole at entry \(firstIndex); the nodes no longer keep them for the archive"
-            guard try confirmation.allows(change, connection.output) else { return .success }
+            guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.post("/v1/archive/accept", ArchiveAcceptance(firstIndex: firstIndex)))
         }
     }

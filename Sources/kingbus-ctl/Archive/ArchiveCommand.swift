@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 
 struct ArchiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -25,7 +27,7 @@ struct ArchiveCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let deadline = ContinuousClock.now + Self.reportTime
             while true {
                 let answer = try await client.get("/v1/archive")
@@ -78,20 +80,20 @@ struct ArchiveCommand: AsyncParsableCommand {
             if let to { _ = try GTIDSet(typed: to) }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             var request = ArchivePurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
             if force { request.force = true }
             let answer = try await client.changeArchive(.purge(request))
             let plan = try answer.decoded(PurgeAnswer.self)
-            if confirmation.dryRun || (plan.segments == 0 && Terminal.canAsk) {
+            if confirmation.dryRun || (plan.segments == 0 && StandardStreams.canAsk) {
                 try print(answer) { plan.text }
                 return .success
             }
             let change = "Deletes \(plan.summary) from the archive; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
-            guard try confirmation.allows(change + plan.lossOfBackup, connection.output) else { return .success }
+            guard try connection.dialogue(with: confirmation).allows(change + plan.lossOfBackup) else { return .success }
             request.dryRun = false
             let done = try await client.changeArchive(.purge(request))
-            try print(done) { () throws(ClusterError) in try done.decoded(PurgeAnswer.self).text }
+            try print(done) { () throws(ToolError) in try done.decoded(PurgeAnswer.self).text }
             return .success
         }
     }
@@ -99,33 +101,8 @@ struct ArchiveCommand: AsyncParsableCommand {
 
 extension CtlCommand {
     /// Prints the answer to a change of the archive.
-    func printArchive(_ answer: AdminClient.Answer) throws(ClusterError) -> CtlOutcome {
-        try print(answer) { () throws(ClusterError) in try answer.decoded(ArchiveAnswer.self).text }
+    func printArchive(_ answer: AdminClient.Answer) throws(ToolError) -> CtlOutcome {
+        try print(answer) { () throws(ToolError) in try answer.decoded(ArchiveAnswer.self).text }
         return .success
-    }
-}
-
-extension AdminClient {
-    func changeArchive(_ request: ArchiveRequest) async throws(ClusterError) -> Answer {
-        try await whileArchiveWorks { () throws(ClusterError) in
-            switch request {
-            case .set(let change): try await put("/v1/archive", change)
-            case .off: try await delete("/v1/archive")
-            case .resume(let resumption): try await post("/v1/archive/resume", resumption)
-            case .purge(let purge): try await post("/v1/archive/purge", purge)
-            }
-        }
-    }
-
-    /// Sends a request again and again while the leader waits for the store or watches it. Both end by themselves.
-    func whileArchiveWorks(_ send: () async throws(ClusterError) -> Answer) async throws(ClusterError) -> Answer {
-        let start = ContinuousClock.now
-        while true {
-            do throws(ClusterError) { return try await send() } catch {
-                guard error.reason == ArchiveRequest.workingCode, !Task.isCancelled else { throw error }
-                // Each request of resume lists the store, and three intervals may be hours. The leader keeps a result for five seconds.
-                try? await Task.sleep(for: min(max((ContinuousClock.now - start) / 20, .milliseconds(250)), .seconds(4)))
-            }
-        }
     }
 }

@@ -2,6 +2,8 @@ import Archive
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
+import Job
 import LogFormat
 import LogStore
 

@@ -1,6 +1,9 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import DataRecovery
+import Job
 import MySQLClient
 import Terminal
 
@@ -16,7 +19,7 @@ struct ReplicaLoginOptions: ParsableArguments {
     /// there is none.
     ///
     /// - Throws: also if a MySQL replica cannot use it.
-    func password(at connection: ConnectionOptions, environment: Environment = Environment()) throws(ClusterError) -> String {
+    func password(at connection: ConnectionOptions, environment: Environment = Environment()) throws(ToolError) -> String {
         var file = replicaPasswordFile
         if file == nil, replicaUser == ClusterAccess.replicaUser, environment["KINGBUS_REPLICA_PASSWORD"] == nil {
             file = try ClusterAccess(connection, environment: environment).replicaPasswordFile
@@ -26,15 +29,18 @@ struct ReplicaLoginOptions: ParsableArguments {
             hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
     }
 
-    /// The same for any user.
+    /// The user, with its ``password(at:environment:)``.
+    func account(at connection: ConnectionOptions) throws(ToolError) -> LogSource.Login { (replicaUser, try password(at: connection)) }
+
+    /// The password of any user.
     ///
     /// - Parameter hint: for a password that is too long.
-    static func password(file: String?, prompt: String, hint: String? = nil) throws(ClusterError) -> String {
+    static func password(file: String?, prompt: String, hint: String? = nil) throws(ToolError) -> String {
         let password =
             try file.map(SecretFile.read) ?? Environment()["KINGBUS_REPLICA_PASSWORD"]
             ?? PasswordInput.ask(prompt)?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
         if let objection = ReplicaPassword.objection(toByteCount: password.utf8.count) {
-            throw ClusterError(.failure, objection, hint: hint)
+            throw ToolError(.failure, objection, hint: hint)
         }
         return password
     }

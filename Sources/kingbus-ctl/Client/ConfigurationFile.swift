@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Glibc
+import Job
 import Terminal
 
 /// `~/.config/kingbus/ctl.yaml`, which saves typing the same options with every command.
@@ -37,18 +38,18 @@ struct ConfigurationFile: Hashable {
     }
 
     /// Reads the file. If it does not exist, or the user may not read it, there are no settings.
-    init(reading path: String, home: String?) throws(ClusterError) {
+    init(reading path: String, home: String?) throws(ToolError) {
         let bytes: [UInt8]
         do { bytes = try ShortFile.read(path, upTo: Self.maxBytes) } catch {
             guard let number = error.openError, [ENOENT, ENOTDIR, EACCES].contains(number) else {
-                throw ClusterError(.usage, "\(path) cannot be read: \(error.reason)")
+                throw ToolError(.usage, "\(path) cannot be read: \(error.reason)")
             }
             self.init()
             return
         }
-        guard bytes.count < Self.maxBytes else { throw ClusterError(.usage, "\(path) is too large for a configuration file") }
+        guard bytes.count < Self.maxBytes else { throw ToolError(.usage, "\(path) is too large for a configuration file") }
         guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
-            throw ClusterError(.usage, "\(path) is not UTF-8")
+            throw ToolError(.usage, "\(path) is not UTF-8")
         }
         try self.init(parsing: text, path: path, home: home)
     }
@@ -69,11 +70,11 @@ struct ConfigurationFile: Hashable {
     /// - Parameters:
     ///   - path: for error messages, and for the folder that relative paths begin at.
     ///   - home: the folder for `~/`.
-    init(parsing text: String, path: String, home: String?) throws(ClusterError) {
+    init(parsing text: String, path: String, home: String?) throws(ToolError) {
         var last: Setting?
         for (number, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             do throws(Problem) { try read(line, &last) } catch {
-                throw ClusterError(.usage, "\(path), line \(number + 1): \(error.reason)", hint: error.hint)
+                throw ToolError(.usage, "\(path), line \(number + 1): \(error.reason)", hint: error.hint)
             }
         }
         let folder = path.prefix(upTo: path.lastIndex(of: "/") ?? path.startIndex)

@@ -1,7 +1,9 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
 import Glibc
+import Job
 import LogFormat
 import Terminal
 import ToolArguments
@@ -49,40 +51,7 @@ struct ConnectionOptions: ParsableArguments {
             throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)")
         }
         guard let admin else { return }
-        do throws(ClusterError) { _ = try AdminClient.endpoints(parsing: admin) } catch { throw ValidationError(error.description) }
-    }
-}
-
-/// The addresses of the nodes, the file with the admin token, and the file with the CA that signs the nodes' certificates.
-struct ClusterAccess: Hashable {
-    /// The user at the nodes that `init` makes, and that commands use by default.
-    static let replicaUser: String = "repl"
-
-    var endpoints: [String]
-    var tokenFile: String?
-    var authority: String?
-    /// Whether the configuration file has a token that is not sent, because the file names other nodes.
-    var isTokenWithheld = false
-    /// The name that the cluster must have; nil for any.
-    var name: String?
-    /// A file with the password of Kingbus's user at the MySQL servers.
-    var passwordFile: String?
-    /// A file with the password of ``replicaUser``.
-    var replicaPasswordFile: String?
-    /// The clusters that `-c` would find, if nothing has named any nodes. None of them is taken by default: a command for a trial node on this
-    /// machine must not reach production.
-    var knownNames: [String] = []
-
-    /// The error with a better hint, if a missing token or a missing name has caused it.
-    func explained(_ error: ClusterError) -> ClusterError {
-        var error = error
-        if isTokenWithheld, error.code == .notPermitted {
-            error.hint = "the token of ctl.yaml is sent only to the addresses in that file; add this one there, or use --token-file"
-        } else if error.hint == AdminClient.noAnswer([]).hint, let first = knownNames.first {
-            let others = knownNames.count > 1 ? "; known are \(Wording.list(knownNames))" : ""
-            error.hint = "name the cluster, as in kingbus-ctl -c \(first)\(others)"
-        }
-        return error
+        do throws(ToolError) { _ = try AdminClient.endpoints(parsing: admin) } catch { throw ValidationError(error.description) }
     }
 }
 
@@ -90,7 +59,8 @@ extension ClusterAccess {
     /// Takes each value from the options, or else from the environment, or else from the configuration file.
     ///
     /// An empty value means none: `KINGBUS_CA= kingbus-ctl …` trusts the system's CAs, even if the file names another CA.
-    init(_ options: ConnectionOptions, environment: Environment = Environment()) throws(ClusterError) {
+    init(_ options: ConnectionOptions, environment: Environment = Environment()) throws(ToolError) {
+        self.init(endpoints: [])
         name = (options.cluster ?? environment["KINGBUS_CLUSTER"]).flatMap { $0.isEmpty ? nil : $0 }
         let known = name.flatMap { KnownClusters(environment).path(of: $0) }
         // The variables are for another cluster than the one that is named.
@@ -104,7 +74,7 @@ extension ClusterAccess {
         }
         if let name, admin ?? file[.admin] == nil {
             let names = KnownClusters(environment).names
-            throw ClusterError(
+            throw ToolError(
                 .usage, "the cluster \(name) is not known here\(Similarity.question(name, among: names))",
                 hint: "kingbus-ctl apply FILE makes it known" + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
         }
@@ -112,7 +82,7 @@ extension ClusterAccess {
         if admin ?? file[.admin] == nil { knownNames = KnownClusters(environment).names }
         endpoints = try AdminClient.endpoints(parsing: admin ?? file[.admin] ?? AdminClient.defaultEndpoint)
         // The file's token is only for the nodes that the file names. Another cluster must not get it.
-        let named = try file[.admin].map { (text) throws(ClusterError) in try AdminClient.endpoints(parsing: text) } ?? []
+        let named = try file[.admin].map { (text) throws(ToolError) in try AdminClient.endpoints(parsing: text) } ?? []
         let isForThese = named.isEmpty || endpoints.allSatisfy(named.contains)
         tokenFile = (token ?? (isForThese ? file[.tokenFile] : nil)).flatMap { $0.isEmpty ? nil : $0 }
         replicaPasswordFile = isForThese ? file[.replicaPasswordFile] : nil
@@ -132,16 +102,5 @@ extension ConnectionOptions {
         if commonNames.contains(where: { first.hasPrefix($0 + "=") }) || first.hasPrefix("-o") { return 1 }
         guard first == "--watch" || first.hasPrefix("--watch=") else { return nil }
         return arguments.dropFirst().first.flatMap(WatchInterval.init(parsing:)) != nil ? 2 : 1
-    }
-}
-
-/// The variables of the process's environment. Tests set their own.
-struct Environment {
-    /// Nil for those of the process.
-    var variables: [String: String]?
-
-    subscript(name: String) -> String? {
-        if let variables { return variables[name] }
-        return getenv(name).map { String(cString: $0) }
     }
 }

@@ -1,5 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
+import Common
+import Job
 import Synchronization
 import Terminal
 
@@ -7,7 +10,7 @@ import Terminal
 protocol CtlCommand: AsyncParsableCommand {
     var connection: ConnectionOptions { get }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome
 }
 
 /// The result of a command that could do its work, as an exit code.
@@ -26,42 +29,42 @@ extension CtlCommand {
     func run() async throws { try await runWithCluster() }
 
     func runWithCluster() async throws {
-        try await exitAfter { () async throws(ClusterError) in
-            try await ClusterAccess(connection).connect(logLevel: connection.logLevel) { client async throws(ClusterError) in
+        try await exitAfter { () async throws(ToolError) in
+            try await ClusterAccess(connection).connect(logLevel: connection.logLevel) { client async throws(ToolError) in
                 try await run(client)
             }
         }
     }
 
     /// Reports the error of `work`, and throws the exit code unless it is 0.
-    func exitAfter(_ work: () async throws(ClusterError) -> CtlOutcome) async throws {
+    func exitAfter(_ work: () async throws(ToolError) -> CtlOutcome) async throws {
         let outcome: CtlOutcome
-        do throws(ClusterError) { outcome = try await work() } catch {
+        do throws(ToolError) { outcome = try await work() } catch {
             error.report(as: connection.output)
-            throw ExitCode(error.code.rawValue)
+            throw ExitCode(error.code.exitCode)
         }
         if outcome != .success { throw ExitCode(outcome.rawValue) }
     }
 
     /// Prints the API's own answer, or the text that `table` makes of it.
-    func print(_ answer: AdminClient.Answer, table: () throws(ClusterError) -> String) throws(ClusterError) {
+    func print(_ answer: AdminClient.Answer, table: () throws(ToolError) -> String) throws(ToolError) {
         switch connection.output {
         case .json:
             var bytes = answer.body
             if bytes.last != UInt8(ascii: "\n") { bytes.append(UInt8(ascii: "\n")) }
-            Terminal.write(bytes)
+            StandardStreams.write(bytes)
         case .table:
             let text = try table()
             let separator = text.count(where: \.isNewline) > 1 ? "\n" : " "
-            Terminal.write(Array(((answer.changedCluster.map { "\($0):\(separator)" } ?? "") + text).utf8))
+            StandardStreams.write(Array(((answer.changedCluster.map { "\($0):\(separator)" } ?? "") + text).utf8))
         }
     }
 
     /// Prints a result that is not an answer of the API.
-    func print(result: some Encodable, table: () throws(ClusterError) -> String) throws(ClusterError) {
+    func print(result: some Encodable, table: () throws(ToolError) -> String) throws(ToolError) {
         switch connection.output {
-        case .json: Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
-        case .table: Terminal.write(Array(try table().utf8))
+        case .json: StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
+        case .table: StandardStreams.write(Array(try table().utf8))
         }
     }
 }
@@ -69,12 +72,12 @@ extension CtlCommand {
 extension ClusterAccess {
     /// Calls `body` with a client whose requests reach only this cluster.
     func connect<Result: Sendable>(
-        logLevel: LogLevel, _ body: (AdminClient) async throws(ClusterError) -> Result
-    ) async throws(ClusterError) -> Result {
+        logLevel: LogLevel, _ body: (AdminClient) async throws(ToolError) -> Result
+    ) async throws(ToolError) -> Result {
         try await AdminClient.with(
             endpoints, token: try tokenFile.map(SecretFile.read), authority: authority, tool: "kingbus-ctl", logLevel: logLevel
-        ) { client async throws(ClusterError) in
-            do throws(ClusterError) {
+        ) { client async throws(ToolError) in
+            do throws(ToolError) {
                 try await client.identify(named: name)
                 Confirmation.cluster.withLock { $0 = client.clusterName }
                 return try await body(client)
@@ -83,26 +86,26 @@ extension ClusterAccess {
     }
 }
 
-extension ClusterError {
+extension ToolError {
     /// Writes the error to stderr: as a line, or as JSON like that of the API.
     func report(as format: ConnectionOptions.OutputFormat) {
         switch format {
-        case .table: LogLevel.error.logLine("\(self)", tool: "kingbus-ctl", threshold: .error)
+        case .table: LogLevel.error.logLine(message.withHint(hint ?? ""), tool: "kingbus-ctl", threshold: .error)
         case .json: writeToStandardError(json + "\n")
         }
     }
 
     /// `{"error":{"code":"timed_out","hint":"…","message":"…"}}`
     var json: String {
-        let answer = ErrorAnswer(code: reason ?? code.name, message: message, hint: hint ?? "")
+        let answer = ErrorAnswer(code: apiCode ?? code.name, message: message, hint: hint ?? "")
         return (try? JSON.encode(answer)).map { String(decoding: $0, as: UTF8.self) } ?? message
     }
 }
 
-extension ClusterError.Code {
+extension ToolError.Code {
     fileprivate var name: String {
         switch self {
-        case .failure: "failure"
+        case .failure, .conflict, .interrupted, .outputClosed: "failure"
         case .usage: "usage"
         case .damaged: "damaged"
         case .unreachable: "unreachable"

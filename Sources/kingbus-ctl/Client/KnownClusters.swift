@@ -1,7 +1,9 @@
 import ClusterAPI
+import ClusterSetup
 import Common
 import FoundationEssentials
 import Glibc
+import Job
 import LogFormat
 import Terminal
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
 import Glibc
 import Synchronization
@@ -11,20 +12,20 @@ enum NameCompletion {
     private static let timeout = Duration.milliseconds(300)
 
     static let members: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
-        ask("/v1/members", words) { answer throws(ClusterError) in try answer.decoded(MembersAnswer.self).members.map(\.name) }
+        ask("/v1/members", words) { answer throws(ToolError) in try answer.decoded(MembersAnswer.self).members.map(\.name) }
     }
 
     static let consumers: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
-        ask("/v1/consumers", words) { answer throws(ClusterError) in try answer.decoded(ConsumersAnswer.self).consumers.map(\.name) }
+        ask("/v1/consumers", words) { answer throws(ToolError) in try answer.decoded(ConsumersAnswer.self).consumers.map(\.name) }
     }
 
     static let users: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
-        ask("/v1/users", words) { answer throws(ClusterError) in try answer.decoded(UsersAnswer.self).users.map(\.name) }
+        ask("/v1/users", words) { answer throws(ToolError) in try answer.decoded(UsersAnswer.self).users.map(\.name) }
     }
 
     static let clusters: @Sendable ([String], Int, String) -> [String] = { _, _, _ in KnownClusters().names }
 
-    private typealias Names = @Sendable (AdminClient.Answer) throws(ClusterError) -> [String]
+    private typealias Names = @Sendable (AdminClient.Answer) throws(ToolError) -> [String]
 
     private final class Found: Sendable {
         let names = Mutex<[String]?>(nil)
@@ -51,7 +52,7 @@ enum NameCompletion {
         let token = try access.tokenFile.map(SecretFile.read)
         return try await AdminClient.with(
             access.endpoints, token: token, authority: access.authority, tool: "kingbus-ctl", logLevel: .critical
-        ) { client async throws(ClusterError) in
+        ) { client async throws(ToolError) in
             await withTaskGroup(of: [String]?.self) { group in
                 for endpoint in client.endpoints {
                     group.addTask { try? await names(client.get(path, from: endpoint)) }

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Glibc
+import Job
 
 /// The option `--watch`.
 struct Repetition: ParsableArguments {
@@ -47,7 +48,7 @@ struct WatchInterval: ExpressibleByArgument, Hashable, CustomStringConvertible {
 protocol RepeatedCommand: CtlCommand {
     var repetition: Repetition { get }
 
-    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView
+    func view(_ client: AdminClient) async throws(ToolError) -> CommandView
 }
 
 /// What a command shows once.
@@ -55,11 +56,11 @@ struct CommandView {
     var answer: AdminClient.Answer
     var outcome = CtlOutcome.success
     /// The answer as text for people.
-    var text: () throws(ClusterError) -> String
+    var text: () throws(ToolError) -> String
 }
 
 extension RepeatedCommand {
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         guard let interval = repetition.interval?.time else {
             let view = try await view(client)
             try print(view.answer, table: view.text)
@@ -70,9 +71,9 @@ extension RepeatedCommand {
             return try await redraw(client, every: interval)
         }
         while true {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 let view = try await view(client)
-                try print(view.answer) { () throws(ClusterError) in try view.text() + "\n" }
+                try print(view.answer) { () throws(ToolError) in try view.text() + "\n" }
             } catch {
                 guard error.isTemporary else { throw error }
                 error.report(as: connection.output)
@@ -85,11 +86,11 @@ extension RepeatedCommand {
     }
 
     /// Shows the newest state until the user presses q.
-    private func redraw(_ client: AdminClient, every interval: Duration) async throws(ClusterError) -> CtlOutcome {
+    private func redraw(_ client: AdminClient, every interval: Duration) async throws(ToolError) -> CtlOutcome {
         while true {
             let end = ContinuousClock.now + interval
             let text: String
-            do throws(ClusterError) { text = try await view(client).text() } catch {
+            do throws(ToolError) { text = try await view(client).text() } catch {
                 guard error.isTemporary else { throw error }
                 text = Wording.wrapped("\(error)", columns: LiveScreen.size.columns).joined(separator: "\n")
             }
@@ -103,9 +104,4 @@ extension RepeatedCommand {
             } while .now < end
         }
     }
-}
-
-extension ClusterError {
-    /// Whether the same request may succeed later.
-    var isTemporary: Bool { code == .unreachable || code == .timedOut }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 import MySQLClient
 import MySQLWire
 import Terminal
@@ -21,34 +22,18 @@ struct ServerOptions: ParsableArguments {
     }
 
     /// Logs in, with the password from the same places as for `upstream set`, or from `~/.my.cnf`.
-    func connect(logLevel: LogLevel) throws(ClusterError) -> MySQLConnection {
+    func connect(logLevel: LogLevel) throws(ToolError) -> MySQLConnection {
         let url: MySQLURL
-        do { url = try parsed() } catch { throw ClusterError(.usage, "\(error)") }
+        do { url = try parsed() } catch { throw ToolError(.usage, "\(error)") }
         let credentials = try Credentials(url, passwordFile, logLevel: logLevel)
-        do { return try MySQLConnection(to: credentials.url, password: credentials.password) } catch { throw ClusterError(error) }
+        do { return try MySQLConnection(to: credentials.url, password: credentials.password) } catch { throw ToolError(server: error) }
     }
 }
 
 extension Credentials {
     /// Finds the password, and prints the warning.
-    init(_ url: MySQLURL, _ passwordFile: String?, logLevel: LogLevel) throws(ClusterError) {
-        do { try self.init(for: url, passwordFile: passwordFile) } catch { throw ClusterError(error) }
+    init(_ url: MySQLURL, _ passwordFile: String?, logLevel: LogLevel) throws(ToolError) {
+        do { try self.init(for: url, passwordFile: passwordFile) } catch { throw ToolError(server: error) }
         if let warning { LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: logLevel) }
-    }
-}
-
-extension ClusterError {
-    /// Why a MySQL server was not asked, or did not answer.
-    init(_ error: ClientError) {
-        let code: Code =
-            switch error.code {
-            case .unreachable, .closed: .unreachable
-            case .silent: .timedOut
-            case .refused, .server(.accessDenied), .server(.databaseAccessDenied), .server(.tableAccessDenied),
-                .server(.specificAccessDenied):
-                .notPermitted
-            case .tls, .server, .malformed, .unsupported, .interrupted: .failure
-            }
-        self.init(code, "\(error.endpoint): \(error.reason)", hint: error.hint)
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import BinlogInput
 import ClusterAPI
+import Common
 import Terminal
 
 extension TypedTime {
@@ -16,21 +17,5 @@ extension TypedTime {
     /// Prints on stderr how the time was understood. It prints nothing with `--output json`, since scripts then read errors from there.
     func report(_ connection: ConnectionOptions) {
         if connection.output == .table { LogLevel.notice.logLine(notice, tool: "kingbus-ctl", threshold: connection.logLevel) }
-    }
-
-    /// A command calls this before it changes data. If the time has a second meaning, it asks on a terminal, and warns elsewhere.
-    ///
-    /// - Parameter isConfirmed: whether `--yes` was given. It then only warns.
-    /// - Returns: whether a person has answered that the time is right. Otherwise the ``alternative`` may still be what was meant.
-    /// - Throws: if the answer is no.
-    @discardableResult
-    func confirm(_ connection: ConnectionOptions, isConfirmed: Bool = false) throws(ClusterError) -> Bool {
-        guard let doubt else { return false }
-        guard Terminal.canAsk, !isConfirmed else {
-            LogLevel.warning.logLine(doubt, tool: "kingbus-ctl", threshold: connection.logLevel)
-            return false
-        }
-        try Confirmation.ask(doubt)
-        return true
     }
 }

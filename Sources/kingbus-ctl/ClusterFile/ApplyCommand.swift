@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 import Synchronization
 
 struct ApplyCommand: CtlCommand {
@@ -52,17 +54,17 @@ struct ApplyCommand: CtlCommand {
     }
 
     func run() async throws {
-        try await exitAfter { () async throws(ClusterError) in
+        try await exitAfter { () async throws(ToolError) in
             let cluster = try ClusterFile(reading: file)
             guard connection.cluster ?? cluster.name == cluster.name else {
-                throw ClusterError(.usage, "\(file) describes \(cluster.name), and not \(connection.cluster ?? "")")
+                throw ToolError(.usage, "\(file) describes \(cluster.name), and not \(connection.cluster ?? "")")
             }
             var access = cluster.access
             if let admin = connection.admin { access.endpoints = try AdminClient.endpoints(parsing: admin) }
             access.tokenFile =
                 connection.tokenFile ?? access.tokenFile ?? Environment()["KINGBUS_TOKEN_FILE"].flatMap { $0.isEmpty ? nil : $0 }
             access.authority = connection.tlsCa ?? access.authority ?? Environment()["KINGBUS_CA"].flatMap { $0.isEmpty ? nil : $0 }
-            let outcome = try await access.connect(logLevel: connection.logLevel) { client async throws(ClusterError) in
+            let outcome = try await access.connect(logLevel: connection.logLevel) { client async throws(ToolError) in
                 try await run(client)
             }
             if !confirmation.dryRun, let warning = KnownClusters().add(cluster.name, access) { warn(warning) }
@@ -70,17 +72,17 @@ struct ApplyCommand: CtlCommand {
         }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let cluster = try ClusterFile(reading: file)
         try await waitForLeader(client)
         let plan = try await ApplyPlan(cluster, client, prunes: prune, report: report)
         let changes = plan.steps.flatMap(\.changes)
         Confirmation.cluster.withLock { $0 = cluster.name }
-        guard try confirmation.allows(changes, warnings: plan.warnings, connection.output) else {
+        guard try connection.dialogue(with: confirmation).allows(changes, warnings: plan.warnings) else {
             return changes.isEmpty && !plan.isIncomplete ? .success : .degraded
         }
         for step in plan.steps {
-            do throws(ClusterError) { try await step.perform() } catch {
+            do throws(ToolError) { try await step.perform() } catch {
                 var failure = error
                 failure.message = "\(step.changes[0].prefix { $0 != ":" }): \(error.message)"
                 failure.hint = [
@@ -97,13 +99,13 @@ struct ApplyCommand: CtlCommand {
         return plan.isIncomplete ? .degraded : .success
     }
 
-    private func waitForLeader(_ client: AdminClient) async throws(ClusterError) {
+    private func waitForLeader(_ client: AdminClient) async throws(ToolError) {
         let end = ContinuousClock.now + Self.startTime
         while true {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 // Nodes that have not answered at first may belong to another cluster.
                 if try await client.get("/v1/status").decoded(StatusAnswer.self).hasLeader { return try await client.identify(named: nil) }
-                throw ClusterError(.unreachable, "the cluster has no leader", hint: "start a majority of its nodes")
+                throw ToolError(.unreachable, "the cluster has no leader", hint: "start a majority of its nodes")
             } catch { guard error.isTemporary, .now < end else { throw error } }
             try? await Task.sleep(for: .milliseconds(500))
         }

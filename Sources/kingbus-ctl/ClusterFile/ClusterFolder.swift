@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterSetup
 import Common
 import Glibc
 import MySQLClient
@@ -28,19 +29,19 @@ struct ClusterFolder {
     var file: String { "\(path)/\(name).yaml" }
 
     /// - Parameter nodes: each as `host` or `host:port`.
-    init(name: String, nodes: [String], port: UInt16) throws(ClusterError) {
-        let addresses = try nodes.map { (text) throws(ClusterError) in
+    init(name: String, nodes: [String], port: UInt16) throws(ToolError) {
+        let addresses = try nodes.map { (text) throws(ToolError) in
             guard let address = HostPort(parsing: text, defaultPort: port), !address.isWildcard,
                 address.host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.:".contains($0)) })
-            else { throw ClusterError(.usage, "'\(text.onOneLine)' is not a machine", hint: "write --nodes kb1,kb2,kb3") }
+            else { throw ToolError(.usage, "'\(text.onOneLine)' is not a machine", hint: "write --nodes kb1,kb2,kb3") }
             guard address.port > Self.mysqlDistance + 1023 else {
-                throw ClusterError(
+                throw ToolError(
                     .usage, "the admin port must be at least \(Self.mysqlDistance + 1024), because the other ports are below it")
             }
             return address
         }
         guard !addresses.isEmpty, Set(addresses).count == addresses.count else {
-            throw ClusterError(.usage, "name each node once, as in --nodes kb1,kb2,kb3")
+            throw ToolError(.usage, "name each node once, as in --nodes kb1,kb2,kb3")
         }
         let isShared = Set(addresses.map(\.host)).count < addresses.count
         self.nodes = addresses.map { Node(name: $0.host.replacing(":", with: "-") + (isShared ? "-\($0.port)" : ""), admin: $0) }
@@ -48,14 +49,14 @@ struct ClusterFolder {
     }
 
     /// - Parameter renews: whether to replace the bundles.
-    func write(renews: Bool) throws(ClusterError) {
+    func write(renews: Bool) throws(ToolError) {
         if !renews, access(file, F_OK) == 0, try ClusterFile(reading: file).access.endpoints != nodes.map({ "https://\($0.admin)" }) {
-            throw ClusterError(
+            throw ToolError(
                 .failure, "\(file) has other nodes",
                 hint: "if that cluster was never started, remove the folder; to add a node, see members add")
         }
-        do { try writeFiles(renews: renews) } catch let error as ClusterError { throw error } catch {
-            throw ClusterError(.failure, "\(error)")
+        do { try writeFiles(renews: renews) } catch let error as ToolError { throw error } catch {
+            throw ToolError(.failure, "\(error)")
         }
     }
 
@@ -65,7 +66,7 @@ struct ClusterFolder {
         let isComplete = access(file, F_OK) == 0 || access("\(path)/ca.pem", F_OK) == 0
         func secret(_ name: String, _ make: () throws -> String) throws -> String {
             guard !isComplete || access("\(path)/\(name)", F_OK) == 0 else {
-                throw ClusterError(
+                throw ToolError(
                     .failure, "\(path)/\(name) is missing, and a new one would not fit the cluster",
                     hint: "copy it from the folder that init has made")
             }

@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 import LogFormat
 import Terminal
 
@@ -26,13 +28,13 @@ struct ExportCommand: CtlCommand {
         guard name.map(ClusterSettings.isName) != false else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
         try status.requireHandover(for: "export")
         guard let name = status.clusterName ?? name else {
-            throw ClusterError(.usage, "the cluster has no name", hint: "give one: kingbus-ctl export NAME")
+            throw ToolError(.usage, "the cluster has no name", hint: "give one: kingbus-ctl export NAME")
         }
-        guard self.name ?? name == name else { throw ClusterError(.failure, "the cluster has the name \(name) already") }
+        guard self.name ?? name == name else { throw ToolError(.failure, "the cluster has the name \(name) already") }
         let access = try ClusterAccess(connection)
         let files = [("token-file", access.tokenFile), ("tls-ca", access.authority), ("password-file", access.passwordFile)]
         var lines = ["cluster: \(name)", "nodes: [\(client.endpoints.map(YAMLNode.quoted).joined(separator: ", "))]"]

@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 import LogFormat
 import Terminal
 
@@ -42,7 +44,7 @@ struct InitCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        do throws(ClusterError) {
+        do throws(ToolError) {
             var addresses = nodes?.split(separator: ",").map { $0.trimmingPrefix(" ") } ?? []
             if renew {
                 addresses = try ClusterFile(reading: "\(name)/\(name).yaml").access.endpoints.map { $0.split(separator: "/").last ?? "" }
@@ -52,10 +54,10 @@ struct InitCommand: AsyncParsableCommand {
             if let warning = KnownClusters().add(name, try ClusterFile(reading: folder.file).access) {
                 LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: .notice)
             }
-            Terminal.write(Array(nextSteps(folder).utf8))
+            StandardStreams.write(Array(nextSteps(folder).utf8))
         } catch {
             error.report(as: .table)
-            throw ExitCode(error.code.rawValue)
+            throw ExitCode(error.code.exitCode)
         }
     }
 

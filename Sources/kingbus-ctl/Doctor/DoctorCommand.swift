@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 import MySQLClient
 import MySQLWire
 
@@ -38,23 +39,23 @@ struct DoctorCommand: CtlCommand {
         var findings: [Diagnosis.Finding]
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let mysql = try server.connect(logLevel: connection.logLevel)
         let facts: ObservedServer
         let account: String
         do throws(ClientError) {
             facts = try ObservedServer(of: mysql)
             account = try mysql.query("SELECT CURRENT_USER()").text(row: 0, column: 0) ?? ""
-        } catch { throw ClusterError(error) }
+        } catch { throw ToolError(server: error) }
         let diagnosis = Diagnosis(of: facts, forFailover: failover)
         switch connection.output {
         case .json:
             let result = JSONResult(server: mysql.endpoint, version: facts.version, findings: diagnosis.findings)
-            Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
+            StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
             let title = "-- \(mysql.endpoint), version \(facts.version), user \(account)"
             let script = diagnosis.findings.isEmpty ? "-- nothing is to be done\n" : diagnosis.script
-            Terminal.write(Array("\(title.onOneLine)\n\n\(script)".utf8))
+            StandardStreams.write(Array("\(title.onOneLine)\n\n\(script)".utf8))
         }
         return diagnosis.findings.contains(where: \.necessary) ? .degraded : .success
     }

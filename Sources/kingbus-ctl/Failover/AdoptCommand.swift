@@ -31,13 +31,13 @@ struct AdoptCommand: CtlCommand {
         transform: WaitTime.init(typed:))
     var timeout: WaitTime?
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let deadline = ContinuousClock.now + (timeout?.duration ?? .seconds(60))
         let answer = try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/adopt")
         var progress = FailoverProgress(epoch: try answer.decoded(FailoverAnswer.self).epoch, beganAt: .now)
         let primary = try await FailoverCommand.Now.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
         guard primary.name == name else {
-            throw ClusterError(
+            throw ToolError(
                 .failure, "\(primary.name) is the primary instead of \(name), because another server was named in the meantime",
                 hint: "kingbus-ctl servers list shows its problems")
         }

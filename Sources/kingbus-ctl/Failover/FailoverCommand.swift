@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 
 struct FailoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -71,7 +72,7 @@ struct FailoverCommand: AsyncParsableCommand {
             guard !away || !dryRun && !force else { throw ValidationError("--away cannot be combined with --dry-run or --force") }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if dryRun { return try await showPlan(client) }
             let begin = ContinuousClock.now
             let deadline = begin + (timeout?.duration ?? .seconds(60))
@@ -95,19 +96,19 @@ struct FailoverCommand: AsyncParsableCommand {
             switch connection.output {
             case .json:
                 let result = JSONResult(server: primary.name, epoch: primary.epoch, seconds: seconds)
-                Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
+                StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
             case .table:
                 let text = "\(primary.name) is the primary" + (isChange ? "; the change took \(seconds) s\n" : " already\n")
-                Terminal.write(Array(text.utf8))
+                StandardStreams.write(Array(text.utf8))
             }
             return outcome
         }
 
-        private func showPlan(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        private func showPlan(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             var request = FailoverRequest(to: to, force: force ? true : nil)
             request.dryRun = true
             guard let plan = try await client.post("/v1/failover", request).decoded(FailoverAnswer.self).plan else {
-                throw ClusterError(.failure, "the answer has no plan")
+                throw ToolError(.failure, "the answer has no plan")
             }
             try print(result: plan) { plan.text }
             return plan.next == nil ? .refused : .success
@@ -116,14 +117,14 @@ struct FailoverCommand: AsyncParsableCommand {
         /// Transfers leadership if the leader runs on this machine. Otherwise commits would wait for an election while the machine stops.
         ///
         /// - Returns: `degraded` if the nodes on the other machines are no majority.
-        private func prepareNodesForReboot(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        private func prepareNodesForReboot(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
             let (here, elsewhere) = (
                 status.members.filter { ThisMachine.has($0.peer) }, status.members.filter { !ThisMachine.has($0.peer) }
             )
             let next = elsewhere.filter { $0.reachable && $0.role == .follower }.max { $0.matchIndex ?? 0 < $1.matchIndex ?? 0 }
             if here.contains(where: { $0.name == status.leader }), let next {
-                do throws(ClusterError) { _ = try await client.post("/v1/leader/transfer", LeaderTransfer(to: next.name)) } catch {
+                do throws(ToolError) { _ = try await client.post("/v1/leader/transfer", LeaderTransfer(to: next.name)) } catch {
                     warn("the leader stays on this machine: \(error)")
                 }
             }
@@ -145,25 +146,25 @@ struct FailoverCommand: AsyncParsableCommand {
         /// - Parameters:
         ///   - wanted: the server that the user has named.
         ///   - former: the primary that was to be left.
-        static func failure(primary: String, wanted: String?, former: String?) -> ClusterError? {
+        static func failure(primary: String, wanted: String?, former: String?) -> ToolError? {
             guard primary != wanted else { return nil }
             let hint = "kingbus-ctl history shows why"
-            if primary == former { return ClusterError(.failure, "the change was given up: \(primary) is the primary again", hint: hint) }
-            return wanted.map { ClusterError(.failure, "\(primary) is the primary instead of \($0)", hint: hint, reason: "other_primary") }
+            if primary == former { return ToolError(.failure, "the change was given up: \(primary) is the primary again", hint: hint) }
+            return wanted.map { ToolError(.failure, "\(primary) is the primary instead of \($0)", hint: hint, apiCode: "other_primary") }
         }
 
         /// - Parameter endpoint: the node that has accepted the request. Others may not know of it yet.
         static func waitForPrimary(
             _ progress: inout FailoverProgress, _ client: AdminClient, _ endpoint: String, until deadline: ContinuousClock.Instant
-        ) async throws(ClusterError) -> (name: String, epoch: UInt64) {
+        ) async throws(ToolError) -> (name: String, epoch: UInt64) {
             while true {
                 let answer = try await ask(client, endpoint)
                 switch progress.take(try answer.decoded(ServersAnswer.self), at: .now) {
                 case .done(let name, let epoch): return (name, epoch)
-                case .givenUp(let reason): throw ClusterError(.failure, "the change was given up: \(reason)")
+                case .givenUp(let reason): throw ToolError(.failure, "the change was given up: \(reason)")
                 case .waiting(let reason):
                     guard .now < deadline else {
-                        throw ClusterError(
+                        throw ToolError(
                             .timedOut, "there is no other primary yet: \(reason)",
                             hint: "the cluster continues; kingbus-ctl servers list shows how far it is")
                     }
@@ -172,26 +173,26 @@ struct FailoverCommand: AsyncParsableCommand {
             }
         }
 
-        private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer {
-            do throws(ClusterError) {
+        private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer {
+            do throws(ToolError) {
                 // The node may have gone silent, or be cut off.
                 let answer = try await client.get("/v1/servers", from: endpoint, within: .seconds(client.endpoints.count > 1 ? 2 : 10))
                 if answer.hasLeader { return answer }
-            } catch { guard error.isSilence else { throw error } }
+            } catch { guard error.isTemporary else { throw error } }
             return try await client.get("/v1/servers")
         }
 
         /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times.
         static func waitForWrites(
             to name: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
-        ) async throws(ClusterError) {
+        ) async throws(ToolError) {
             let path = "/v1/servers/\(AdminClient.encoded(pathPart: name))/primary"
             while true {
                 for endpoint in client.endpoints {
                     if (try? await client.get(path, from: endpoint, within: .seconds(1))) != nil { return }
                 }
                 guard .now < deadline else {
-                    throw ClusterError(
+                    throw ToolError(
                         .timedOut, "\(name) is the primary, but does not accept writes yet",
                         hint: "kingbus-ctl servers list shows its problems"
                     )
@@ -221,7 +222,7 @@ struct FailoverCommand: AsyncParsableCommand {
         @Argument(help: "on or off.")
         var state: Switch
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.put("/v1/failover", FailoverChange(automatic: state == .on))
             try print(answer) { "automatic failover is \(state)\n" }
             return .success

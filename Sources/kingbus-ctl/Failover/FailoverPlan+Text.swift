@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import Job
 
 extension FailoverPlan {
     var text: String {

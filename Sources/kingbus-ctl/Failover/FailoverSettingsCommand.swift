@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 import LogFormat
 
 struct FailoverSettingsCommand: CtlCommand {
@@ -62,10 +63,10 @@ struct FailoverSettingsCommand: CtlCommand {
         }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let path = "/v1/failover/settings"
         let answer = change == FailoverSettingsChange() ? try await client.get(path) : try await client.put(path, change)
-        try print(answer) { () throws(ClusterError) in try answer.decoded(FailoverSettingsAnswer.self).text }
+        try print(answer) { () throws(ToolError) in try answer.decoded(FailoverSettingsAnswer.self).text }
         return .success
     }
 }

@@ -1,5 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Common
+import Job
 import LogFormat
 
 struct HistoryCommand: CtlCommand {
@@ -24,9 +26,9 @@ struct HistoryCommand: CtlCommand {
         guard limit != 0 else { throw ValidationError("--limit must be at least 1") }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let answer = try await client.get("/v1/history" + (limit.map { "?limit=\($0)" } ?? ""))
-        try print(answer) { () throws(ClusterError) in try answer.decoded(HistoryAnswer.self).text }
+        try print(answer) { () throws(ToolError) in try answer.decoded(HistoryAnswer.self).text }
         return .success
     }
 }

@@ -56,9 +56,9 @@ struct MaintenanceCommand: AsyncParsableCommand {
             }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.put(path, MaintenanceRequest(server: name, seconds: duration.seconds, reason: reason))
-            try print(answer) { () throws(ClusterError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(MaintenanceListAnswer.self).text }
             return .success
         }
     }
@@ -79,9 +79,9 @@ struct MaintenanceCommand: AsyncParsableCommand {
         @Argument(help: "The server. (default: the whole cluster)")
         var name: String?
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.delete(path, MaintenanceEnd(server: name))
-            try print(answer) { () throws(ClusterError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(MaintenanceListAnswer.self).text }
             return .success
         }
     }
@@ -91,9 +91,9 @@ struct MaintenanceCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.get(path)
-            try print(answer) { () throws(ClusterError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(MaintenanceListAnswer.self).text }
             return .success
         }
     }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 import Synchronization
 import Terminal
 
@@ -24,7 +25,7 @@ struct PrimaryCommand: CtlCommand {
     @Flag(help: "Print a line after each change.")
     var follow = false
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         guard !follow else {
             try await follow(client)
             return .success
@@ -33,21 +34,21 @@ struct PrimaryCommand: CtlCommand {
         let primary = try answer.decoded(PrimaryAnswer.self)
         guard let line = primary.line else {
             throw primary.step == .none
-                ? ClusterError(.failure, "no MySQL server is registered", hint: "see kingbus-ctl servers add --help")
-                : ClusterError(.failure, "there is no primary now", hint: "kingbus-ctl servers list shows why")
+                ? ToolError(.failure, "no MySQL server is registered", hint: "see kingbus-ctl servers add --help")
+                : ToolError(.failure, "there is no primary now", hint: "kingbus-ctl servers list shows why")
         }
         try print(answer) { line }
         return .success
     }
 
     /// Asks all nodes at once, because one that is silent or cut off does not know of a change. Returns when nobody reads the output any more.
-    private func follow(_ client: AdminClient) async throws(ClusterError) {
+    private func follow(_ client: AdminClient) async throws(ToolError) {
         let output = FollowedPrimary(connection)
         // This prefers a node with a leader, so that the first line does not name a primary that was replaced.
-        do throws(ClusterError) { guard try output.take(try await client.get("/v1/primary")) else { return } } catch {
-            guard error.isSilence else { throw error }
+        do throws(ToolError) { guard try output.take(try await client.get("/v1/primary")) else { return } } catch {
+            guard error.isTemporary else { throw error }
         }
-        let failure = await withTaskGroup(of: ClusterError?.self) { group in
+        let failure = await withTaskGroup(of: ToolError?.self) { group in
             for endpoint in client.endpoints { group.addTask { await Self.follow(endpoint, client, output) } }
             defer { group.cancelAll() }
             return await group.next() ?? nil
@@ -56,13 +57,13 @@ struct PrimaryCommand: CtlCommand {
     }
 
     /// - Returns: the error that ends the command; nil if nobody reads the output any more.
-    private static func follow(_ endpoint: String, _ client: AdminClient, _ output: FollowedPrimary) async -> ClusterError? {
+    private static func follow(_ endpoint: String, _ client: AdminClient, _ output: FollowedPrimary) async -> ToolError? {
         while !Task.isCancelled {
             let known = output.epoch
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 guard try output.take(try await client.getNews("/v1/primary?after=\(known)", from: endpoint)) else { break }
             } catch {
-                guard error.isSilence else { return error }
+                guard error.isTemporary else { return error }
                 if !Task.isCancelled { output.failed(endpoint, error) }
             }
             // A node that stops answers at once, and has no news.
@@ -84,26 +85,21 @@ private final class FollowedPrimary: Sendable {
     var epoch: UInt64 { state.withLock { $0.epoch } }
 
     /// - Returns: false if nobody reads the output any more.
-    func take(_ answer: AdminClient.Answer) throws(ClusterError) -> Bool {
+    func take(_ answer: AdminClient.Answer) throws(ToolError) -> Bool {
         let primary = try answer.decoded(PrimaryAnswer.self)
         return state.withLock { state in
             state.silent.remove(answer.endpoint)
             guard primary.epoch > state.epoch, let line = primary.line else { return true }
             state.epoch = primary.epoch
-            return Terminal.write(isJSON ? answer.body : Array(line.utf8))
+            return StandardStreams.write(isJSON ? answer.body : Array(line.utf8))
         }
     }
 
     /// Logs the first failure of a node since its last answer.
-    func failed(_ endpoint: String, _ error: ClusterError) {
+    func failed(_ endpoint: String, _ error: ToolError) {
         guard state.withLock({ $0.silent.insert(endpoint).inserted }) else { return }
         LogLevel.notice.logLine("\(error); asking again", tool: "kingbus-ctl", threshold: logLevel)
     }
-}
-
-extension ClusterError {
-    /// Whether another node, or the same one later, may answer.
-    var isSilence: Bool { code == .unreachable || code == .timedOut }
 }
 
 extension PrimaryAnswer {

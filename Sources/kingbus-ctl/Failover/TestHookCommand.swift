@@ -29,16 +29,16 @@ struct TestHookCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let members = try await client.get("/v1/members").decoded(MembersAnswer.self).members.map(\.name)
         let request = HookTestRequest(id: .random(in: 0..<(1 << 48)))
-        var (answers, failures): ([HookTestAnswer], [ClusterError]) = ([], [])
+        var (answers, failures): ([HookTestAnswer], [ToolError]) = ([], [])
         for endpoint in client.endpoints {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 let answer = try await result(of: request, at: endpoint, client)
                 if !answers.contains(where: { $0.node == answer.node }) { answers.append(answer) }
             } catch {
-                guard error.isSilence else { throw error }
+                guard error.isTemporary else { throw error }
                 failures.append(error)
             }
         }
@@ -49,7 +49,7 @@ struct TestHookCommand: CtlCommand {
         return answers.contains { $0.failure != nil } ? .refused : warnings.isEmpty ? .success : .degraded
     }
 
-    private func result(of request: HookTestRequest, at endpoint: String, _ client: AdminClient) async throws(ClusterError)
+    private func result(of request: HookTestRequest, at endpoint: String, _ client: AdminClient) async throws(ToolError)
         -> HookTestAnswer
     {
         while true {

@@ -2,6 +2,8 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
+import Job
 
 struct LocateCommand: LogCommand {
     static let configuration = CommandConfiguration(
@@ -78,9 +80,9 @@ struct LocateCommand: LogCommand {
         return around.map(LocateListing.around)
     }
 
-    func run(_ log: LogSource) async throws(ClusterError) -> CtlOutcome {
+    func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome {
         let (target, listing, time): (LocateTarget, LocateListing?, TypedTime?)
-        do { (target, listing, time) = try request() } catch { throw ClusterError(.usage, error.message) }
+        do { (target, listing, time) = try request() } catch { throw ToolError(.usage, error.message) }
         time?.report(connection)
         let answer = try await log.client.locate(target, after: after, listing: listing)
         if !answer.hasLeader { warn("\(answer.endpoint) knows no leader, so its log may lack the newest transactions") }
@@ -93,7 +95,7 @@ struct LocateCommand: LogCommand {
             try print(answer) { Self.text(cut, isAtTime: time != nil) }
             return .success
         }
-        let search = await TableSearch(after: cut) { gtid async throws(ClusterError) in
+        let search = await TableSearch(after: cut) { gtid async throws(ToolError) in
             try await log.client.locate(.gtid(gtid), listing: listing).decoded()
         }
         // What was found before an error helps, too.

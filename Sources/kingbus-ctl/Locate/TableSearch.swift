@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Glibc
+import Job
 import Terminal
 
 /// The search of `locate --table`. A node searches for some seconds, so a long log takes several requests.
@@ -11,13 +12,13 @@ struct TableSearch {
     /// The node's first answer, with the changes of all answers.
     private(set) var answer: LocateAnswer
     /// Why the search could not go on.
-    private(set) var failure: ClusterError?
+    private(set) var failure: ToolError?
 
     /// - Parameters:
     ///   - timeout: does not end a search that has found nothing.
     ///   - searchBefore: asks for the changes before a transaction.
     init(
-        after first: LocateAnswer, timeout: Duration = .seconds(30), searchBefore: (GTID) async throws(ClusterError) -> LocateAnswer
+        after first: LocateAnswer, timeout: Duration = .seconds(30), searchBefore: (GTID) async throws(ToolError) -> LocateAnswer
     ) async {
         let deadline = ContinuousClock.now + timeout
         var (changes, page) = (TableChanges<LocatedTransaction>(), first)

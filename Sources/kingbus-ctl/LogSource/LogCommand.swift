@@ -2,6 +2,8 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
+import Job
 import Terminal
 
 /// A command that reads the log: from the cluster, or with `--from` from an archive alone.
@@ -12,7 +14,7 @@ protocol LogCommand: CtlCommand {
     /// server. By default there is none, and only this machine can connect.
     var reader: HostPort? { get }
 
-    func run(_ log: LogSource) async throws(ClusterError) -> CtlOutcome
+    func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome
 }
 
 extension LogCommand {
@@ -20,21 +22,21 @@ extension LogCommand {
 
     func run() async throws {
         guard let url = source.from else { return try await runWithCluster() }
-        try await exitAfter { () async throws(ClusterError) in
+        try await exitAfter { () async throws(ToolError) in
             let node = try PrivateNode(in: source.tempDir)
-            let copy = try await blocking { [access = source.access] () throws(ClusterError) in try ArchiveCopy(of: url, access) }
+            let copy = try await blocking { [access = source.access] () throws(ToolError) in try ArchiveCopy(of: url, access) }
             copy.warnings.forEach(warn)
             // Nothing in a store shows that its newest objects are lost, or were never uploaded.
-            if let time = copy.cluster.lastCommit, copy.cluster.hole == nil, connection.output == .table {
+            if let time = copy.endTime, connection.output == .table {
                 LogLevel.notice.logLine("the archive ends at \(Wording.time(time))", tool: "kingbus-ctl", threshold: connection.logLevel)
             }
-            return try await node.serve(copy, to: reader, logLevel: connection.logLevel) { log async throws(ClusterError) in
+            return try await node.serve(copy, to: reader, logLevel: connection.logLevel) { log async throws(ToolError) in
                 try await run(log)
             }
         }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome { try await run(LogSource(client: client)) }
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome { try await run(LogSource(cluster: client)) }
 }
 
 /// Where a ``LogCommand`` reads the log.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 
 struct LeaderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -27,9 +28,9 @@ struct LeaderCommand: AsyncParsableCommand {
             help: "The next leader (default: the voter whose log is the most complete).", completion: .custom(NameCompletion.members))
         var name: String?
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.post("/v1/leader/transfer", LeaderTransfer(to: name))
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 let leadership = try answer.decoded(LeaderAnswer.self)
                 return "\(leadership.leader) leads in term \(leadership.term)\n"
             }

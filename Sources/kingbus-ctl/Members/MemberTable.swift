@@ -1,4 +1,5 @@
 import ClusterAPI
+import Job
 
 extension MembersAnswer {
     func role(of name: String) -> MemberStatus.Role? { members.first { $0.name == name }?.role }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 
 struct MembersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -31,9 +32,9 @@ struct MembersCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var repetition: Repetition
 
-        func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
+        func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
             let answer = try await client.get("/v1/members")
-            return CommandView(answer: answer) { () throws(ClusterError) in
+            return CommandView(answer: answer) { () throws(ToolError) in
                 let members = try answer.decoded(MembersAnswer.self)
                 let releases = members.featureLevel.map { "\nversion  \(Releases.text(members.members, featureLevel: $0))\n" }
                 return MemberTable.text(members.members) + (releases ?? "")
@@ -68,9 +69,9 @@ struct MembersCommand: AsyncParsableCommand {
             }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.post("/v1/members", MemberAddition(name: name, peer: peer))
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 try answer.decoded(MembersAnswer.self).role(of: name) == .learner
                     ? "member \(name) added; it votes once its log is complete (see kingbus-ctl members list)\n" : "\(name) is a member\n"
             }
@@ -94,7 +95,7 @@ struct MembersCommand: AsyncParsableCommand {
         @Argument(help: "The member.", completion: .custom(NameCompletion.members))
         var name: String
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.post("/v1/members/\(AdminClient.encoded(pathPart: name))/promote")
             try print(answer) { "member \(name) votes\n" }
             return .success
@@ -120,18 +121,18 @@ struct MembersCommand: AsyncParsableCommand {
         @Argument(help: "The member.", completion: .custom(NameCompletion.members))
         var name: String
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
             let members = status.members
             guard let member = members.first(where: { $0.name == name }) else {
-                throw ClusterError(
+                throw ToolError(
                     .failure, "the cluster has no member '\(name)'", hint: "its members are \(members.map(\.name).joined(separator: ", "))")
             }
             let hasReplicas = status.replicas.contains { $0.node == name }
             var change = "Removes the \(member.role) \(name) from the cluster of \(members.count)"
             if !member.reachable { change += "; it is not reachable now" }
             if hasReplicas { change += "; its replicas must connect to another node" }
-            guard try confirmation.allows(change, connection.output) else { return .success }
+            guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             let answer = try await remove(client)
             try print(answer) {
                 "member \(name) removed"
@@ -141,7 +142,7 @@ struct MembersCommand: AsyncParsableCommand {
             return .success
         }
 
-        private func remove(_ client: AdminClient) async throws(ClusterError) -> AdminClient.Answer {
+        private func remove(_ client: AdminClient) async throws(ToolError) -> AdminClient.Answer {
             do { return try await client.delete("/v1/members/\(AdminClient.encoded(pathPart: name))") } catch {
                 // The leader may have made the change and stopped before it answered. The request then went to another node.
                 let answer = try await client.get("/v1/members")

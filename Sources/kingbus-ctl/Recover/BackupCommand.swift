@@ -2,7 +2,9 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
 import FoundationEssentials
+import Job
 import LogFormat
 import LogStore
 import Terminal
@@ -48,13 +50,13 @@ struct BackupCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        do throws(ClusterError) { try copy() } catch {
+        do throws(ToolError) { try copy() } catch {
             error.report(as: connection.output)
-            throw ExitCode(error.code.rawValue)
+            throw ExitCode(error.code.exitCode)
         }
     }
 
-    private func copy() throws(ClusterError) {
+    private func copy() throws(ToolError) {
         // The passwords in the copied log may be encrypted with the secrets from before or after the copy.
         let former = try secrets(in: directory)
         if try !secrets(in: target).isEmpty { try add(former) }
@@ -62,13 +64,13 @@ struct BackupCommand: AsyncParsableCommand {
         // be read, the next step reports that.
         _ = try? LogBounds.read(directory)
         let result: LogBackup.Result
-        do throws(LogError) { result = try LogBackup(of: directory, in: target).update() } catch { throw ClusterError(error) }
+        do throws(LogError) { result = try LogBackup(of: directory, in: target).update() } catch { throw ToolError(dataDirectory: error) }
         try add(try secrets(in: directory) + former)
         let gtids = result.recovered.state.map { "\($0.executed)" } ?? ""
         switch connection.output {
         case .json:
             let object = JSONResult(copiedBytes: result.copiedBytes, lastIndex: result.recovered.lastIndex, gtidSet: gtids)
-            Terminal.write(try JSON.encode(object) + [UInt8(ascii: "\n")])
+            StandardStreams.write(try JSON.encode(object) + [UInt8(ascii: "\n")])
         case .table:
             var table = Table(["copied", Wording.bytes(result.copiedBytes)])
             table.add(["last entry", "\(result.recovered.lastIndex)"])
@@ -76,7 +78,7 @@ struct BackupCommand: AsyncParsableCommand {
             if let url = result.recovered.state?.settings.archive?.url {
                 table.add(["archive", "\(url) is not copied; a cluster that begins with this copy has it paused"])
             }
-            Terminal.write(Array(table.text.utf8))
+            StandardStreams.write(Array(table.text.utf8))
         }
     }
 
@@ -84,15 +86,15 @@ struct BackupCommand: AsyncParsableCommand {
     private static let maxSecrets = 16
 
     /// The lines of the file `secret`; empty if the folder has none.
-    private func secrets(in folder: String) throws(ClusterError) -> [String] {
+    private func secrets(in folder: String) throws(ToolError) -> [String] {
         let path = "\(folder)/secret"
         guard FileManager.default.fileExists(atPath: path) else { return [] }
-        guard let bytes = FileManager.default.contents(atPath: path) else { throw ClusterError(.failure, "\(path) cannot be read") }
+        guard let bytes = FileManager.default.contents(atPath: path) else { throw ToolError(.failure, "\(path) cannot be read") }
         return String(decoding: SavedText.utf8(bytes), as: UTF8.self).split(whereSeparator: \.isWhitespace).map(String.init)
     }
 
     /// Writes secrets above those that the copy has from earlier runs. The first one encrypts, and the others only decrypt.
-    private func add(_ secrets: [String]) throws(ClusterError) {
+    private func add(_ secrets: [String]) throws(ToolError) {
         var all: [String] = []
         for secret in try secrets + self.secrets(in: target) where !all.contains(secret) { all.append(secret) }
         guard !all.isEmpty else { return }
@@ -100,6 +102,6 @@ struct BackupCommand: AsyncParsableCommand {
             var file = try OutputFile(path: "\(target)/secret", mode: 0o600)
             try file.write(Array(all.prefix(Self.maxSecrets).map { $0 + "\n" }.joined().utf8).span.bytes)
             try file.finish()
-        } catch { throw ClusterError(.failure, "\(error)") }
+        } catch { throw ToolError(.failure, "\(error)") }
     }
 }

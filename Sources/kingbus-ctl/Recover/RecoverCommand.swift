@@ -2,6 +2,8 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
+import Job
 import LogFormat
 import LogStore
 import ObjectStore
@@ -81,65 +83,19 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     }
 
     func run() async throws {
-        do throws(ClusterError) {
-            if let fromArchive, let name { try await restore(from: fromArchive, as: name) } else { try await recover() }
+        do throws(ToolError) {
+            let dialogue = connection.dialogue(with: confirmation)
+            if let fromArchive, let name {
+                try await RecoverArchiveJob(
+                    from: fromArchive, access, as: name, in: directory, secretFile: secretFile, isDetached: detached,
+                    isAfterHole: afterHole, isDryRun: dialogue.isDryRun
+                ).run(in: dialogue)
+            } else {
+                try await RecoverNodeJob(in: directory).run(in: dialogue)
+            }
         } catch {
             error.report(as: connection.output)
-            throw ExitCode(error.code.rawValue)
+            throw ExitCode(error.code.exitCode)
         }
-    }
-
-    private func recover() async throws(ClusterError) {
-        var node = try RemainingNode(directory)
-        await node.findAnswering()
-        let isTable = connection.output == .table
-        var isDone = node.isDone
-        if isTable {
-            Terminal.write(Array(node.text.utf8))
-        } else if let warning = node.warning {
-            LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
-        }
-        if !isDone, isTable || !confirmation.dryRun {
-            if !confirmation.dryRun { try RemainingNode.checkIsFree(node.directory) }
-            if try confirmation.allows("Makes \(node.name) the only member of a new cluster", connection.output) {
-                try node.forceNewCluster()
-                isDone = true
-                if isTable { Terminal.write(Array(node.nextSteps.utf8)) }
-            }
-        }
-        if !isTable { Terminal.write(try JSON.encode(node.result(isDone: isDone)) + [UInt8(ascii: "\n")]) }
-    }
-
-    private func restore(from url: String, as name: String) async throws(ClusterError) {
-        let directory = directory.count > 1 && directory.hasSuffix("/") ? String(directory.dropLast()) : directory
-        if !confirmation.dryRun { try RemainingNode.checkIsFree(directory) }
-        do throws(LogError) { try Log.checkCanRestore(in: directory) } catch { throw ClusterError(error) }
-        let (cluster, credentials) = try await blocking { () throws(ClusterError) in
-            do throws(ToolError) {
-                let (store, credentials) = try access.login(at: url)
-                return (try LostCluster(in: store, isAfterHole: afterHole), credentials)
-            } catch { throw ClusterError(error) }
-        }
-        let secret = secretFile ?? "\(directory)/secret"
-        let login = try RestoredLogin(
-            credentials, at: cluster.found.url, archived: cluster.state.settings.archive, isDetached: detached,
-            secretFile: secretFile != nil || FileState(secret) != nil ? secret : nil)
-        let restored = cluster.settings(isDetached: detached, login: login)
-        let report = RestoreReport(
-            cluster: cluster, restored: restored, login: login, name: name, directory: directory, secretFile: secretFile,
-            answering: detached ? [] : await RemainingNode.answering(of: cluster.state.membership.members), hasKeys: access.keyFile != nil)
-        let isTable = connection.output == .table
-        if isTable { Terminal.write(Array((report.text + "\n").utf8)) }
-        for warning in report.warnings where !isTable {
-            LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
-        }
-        let change = "Makes \(name) the only member of a new cluster in \(directory)"
-        let isAllowed = isTable || !confirmation.dryRun ? try confirmation.allows(change, connection.output) : false
-        if isAllowed {
-            try await blocking { () throws(ClusterError) in try cluster.restore(as: name, in: directory, restored) }
-            try login.handOver(in: directory)
-            if isTable { Terminal.write(Array(report.doneText.utf8)) }
-        }
-        if !isTable { Terminal.write(try JSON.encode(report.result(isDone: isAllowed)) + [UInt8(ascii: "\n")]) }
     }
 }

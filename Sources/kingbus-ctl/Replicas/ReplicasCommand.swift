@@ -1,5 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Common
+import Job
 
 struct ReplicasCommand: RepeatedCommand {
     static let configuration = CommandConfiguration(
@@ -17,9 +19,9 @@ struct ReplicasCommand: RepeatedCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
 
-    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
+    func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
         let answer = try await client.get("/v1/replicas")
-        return CommandView(answer: answer) { () throws(ClusterError) in
+        return CommandView(answer: answer) { () throws(ToolError) in
             let replicas = try answer.decoded(ReplicasAnswer.self).replicas
             return replicas.isEmpty ? "no replica is connected\n" : ReplicaTable.text(replicas, hasTimes: true)
         }

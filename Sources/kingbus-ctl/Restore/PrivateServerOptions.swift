@@ -2,6 +2,7 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
 import Glibc
 import Terminal
 
@@ -40,26 +41,9 @@ struct PrivateServerOptions: ParsableArguments {
         }
     }
 
-    func choices(ignoresLetterCase: Bool) -> BackupReplay.Choices {
-        BackupReplay.Choices(
-            trustsBackup: trustBackup, acceptedErrant: acceptErrant ?? GTIDSet(),
-            databases: Set(ignoresLetterCase ? database.map { $0.lowercased() } : database), workers: workers)
-    }
-
-    /// The program, with the settings of the log's primary.
-    func program(like log: RestoreLog, in folder: ScratchFolder) throws(ClusterError) -> ServerProgram {
-        let zone = serverTimeZone ?? log.facts.systemTimeZone.flatMap(Self.zone(abbreviated:))
-        let program = try ServerProgram(mysqld, zone: zone, options: log.serverOptions + mysqldOption, in: folder)
-        if let release = log.facts.release { try program.check(fits: release, of: "the primary") }
-        return program
-    }
-
-    /// A value of `TZ` for the primary's `system_time_zone`; nil if that is neither UTC nor this machine's.
-    private static func zone(abbreviated name: String) -> String? {
-        if SystemTimeZone.mayBeSame(name, "UTC") { return "UTC" }
-        var (now, local) = (time(nil), tm())
-        localtime_r(&now, &local)
-        guard let own = local.tm_zone, SystemTimeZone.mayBeSame(name, String(cString: own)) else { return nil }
-        return Environment()["TZ"] ?? ":/etc/localtime"
+    func settings(tempDir: String) -> PrivateServerSettings {
+        PrivateServerSettings(
+            mysqld: mysqld, options: mysqldOption, timeZone: serverTimeZone, tempDir: tempDir, workers: workers, databases: database,
+            trustsBackup: trustBackup, acceptedErrant: acceptErrant ?? GTIDSet())
     }
 }

@@ -2,8 +2,10 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import DataRecovery
 import FoundationEssentials
 import Glibc
+import Job
 import MySQLClient
 import MySQLWire
 import Terminal
@@ -95,7 +97,7 @@ struct RestoreCommand: LogCommand {
 
     private static func table(_ text: String) throws -> TableName {
         guard let name = TableSelection.name(parsing: text) else { throw ValidationError("write it like shop.coupons, or 'shop.*'") }
-        guard !SQLSession.systemDatabases.contains(name.database) else {
+        guard TableSelection.isRestorable(name) else {
             throw ValidationError("MySQL's own databases are not restored; use kingbus-ctl pitr")
         }
         return name
@@ -118,81 +120,25 @@ struct RestoreCommand: LogCommand {
         try require(spare == nil || searchesAccident && !keep && source.from == nil, "--spare cannot be used with a cut, --keep or --from")
     }
 
-    func run(_ source: LogSource) async throws(ClusterError) -> CtlOutcome {
-        guard !drill.drill else { return try await runDrill(source) }
+    func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome {
         time?.report(connection)
-        if let dump { try checkDump(dump) }
-        let credentials = try into.map { url throws(ClusterError) in try Credentials(url, passwordFile, logLevel: connection.logLevel) }
-        func job(ignoresLetterCase: Bool) throws(ClusterError) -> TableRestore {
-            let selection = selection(ignoresLetterCase: ignoresLetterCase)
-            let target = try credentials.map { login throws(ClusterError) in try CopyTarget(login, for: selection.databases ?? []) }
-            return TableRestore(command: self, selection: selection, target: target)
-        }
-        let report: TableRestoreReport?
-        if let spare {
-            let session = try SQLSession(try Credentials(spare, sparePasswordFile, logLevel: connection.logLevel))
-            report = try job(ignoresLetterCase: try session.value("SELECT @@lower_case_table_names") == "1").run(fromSpare: session)
+        let request = RestoreRequest(
+            tables: tables, backup: backup, dump: dump, keep: keep, before: before, time: time, zone: zone,
+            server: server.settings(tempDir: source.tempDir), dialogue: connection.dialogue(with: confirmation)
+        ) { () throws(ToolError) in try login.account(at: connection) }
+        if drill.drill {
+            try await request.runDrill(log, everySeconds: drill.every?.seconds) { () throws(ToolError) in
+                try credentials(drill.compare, passwordFile)
+            }
         } else {
-            let log = try await RestoreLog(source, login: login, connection: connection)
-            let job = try job(ignoresLetterCase: log.ignoresLetterCase)
-            report = try await withReplay(of: log) { replay async throws(ClusterError) in try await job.run(replay) }
+            try request.checkDump()
+            try await request.run(log, into: try credentials(into, passwordFile), spare: try credentials(spare, sparePasswordFile))
         }
-        if let report { try print(result: report) { report.resultText } }
         return .success
     }
 
-    /// Opens the backup for a private server. Afterwards the server and its files are gone, unless they are kept.
-    func withReplay<Value>(of log: RestoreLog, _ body: (BackupReplay) async throws(ClusterError) -> Value) async throws(ClusterError)
-        -> Value
-    {
-        try checkIsOutsideOfBackup(source.tempDir)
-        let folder = try ScratchFolder(in: source.tempDir)
-        let server = try PrivateServer(try self.server.program(like: log, in: folder), in: folder)
-        do throws(ClusterError) {
-            let selection = selection(ignoresLetterCase: log.ignoresLetterCase)
-            var choices = self.server.choices(ignoresLetterCase: log.ignoresLetterCase)
-            choices.isDrill = drill.drill
-            return try await body(try BackupReplay(of: backup ?? "-", selection, log, server, choices))
-        } catch { throw server.explained(error) }
-    }
-
-    /// Prints what the command does, unless the output is JSON.
-    func say(_ line: String) { if connection.output == .table { Terminal.write(Array((line + "\n").utf8)) } }
-
-    /// Whether to go on after the plan. This asks the user if a server is to be changed.
-    ///
-    /// - Parameter change: a sentence without a full stop; nil if no server is changed.
-    func allows(_ change: String?, planned: TableRestoreReport) throws(ClusterError) -> Bool {
-        if confirmation.dryRun {
-            try print(result: planned) { (change.map { "would do: \($0)\n" } ?? "") + "Nothing was changed.\n" }
-            return false
-        }
-        try time?.confirm(connection, isConfirmed: confirmation.yes)
-        guard let change else { return true }
-        return try confirmation.allows(change, connection.output)
-    }
-
-    private func selection(ignoresLetterCase: Bool) -> TableSelection {
-        TableSelection(names: ignoresLetterCase ? tables.map(\.lowercased) : tables)
-    }
-
-    private func checkIsOutsideOfBackup(_ folder: String) throws(ClusterError) {
-        func resolved(_ path: String) -> String { URL(filePath: path).resolvingSymlinksInPath().path + "/" }
-        guard let backup, resolved(folder).hasPrefix(resolved(backup)) else { return }
-        throw ClusterError(
-            .usage, "the command would write into the backup \(backup)", hint: "name another place for --dump and --temp-dir")
-    }
-
-    /// Finds out before the long load whether the file can be written, and removes what a killed command has left of it.
-    private func checkDump(_ path: String) throws(ClusterError) {
-        let file = URL(filePath: path)
-        let folder = file.deletingLastPathComponent().path
-        try checkIsOutsideOfBackup(folder)
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        where name.wholeMatch(of: /(.*)\.[0-9a-z]{11,13}\.tmp/)?.1 == file.lastPathComponent[...] { unlink("\(folder)/\(name)") }
-        do throws(ToolError) {
-            _ = try OutputFile.mode(replacing: path, inputs: backup.map { [$0] } ?? [])
-            _ = try OutputFile(path: path)
-        } catch { throw ClusterError(error) }
+    private func credentials(_ url: MySQLURL?, _ passwordFile: String?) throws(ToolError) -> Credentials? {
+        guard let url else { return nil }
+        return try Credentials(url, passwordFile, logLevel: connection.logLevel)
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 
 struct ConsumersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -28,9 +29,9 @@ struct ConsumersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.get("/v1/consumers")
-            try print(answer) { () throws(ClusterError) in try answer.decoded(ConsumersAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(ConsumersAnswer.self).text }
             return .success
         }
     }
@@ -65,11 +66,11 @@ struct ConsumersCommand: AsyncParsableCommand {
                 """)
         var expandCompressed = false
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if let warning = holdBytes?.warning(asLimit: "--hold-bytes") { warn(warning) }
             let addition = ConsumerAddition(name: name, holdBytes: holdBytes, expandCompressed: expandCompressed ? true : nil)
             let answer = try await client.post("/v1/consumers", addition)
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 let consumer = try answer.decoded(ConsumersAnswer.self).consumers.first { $0.name == self.name }
                 let name = name.onOneLine
                 let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(name)\n"
@@ -97,17 +98,17 @@ struct ConsumersCommand: AsyncParsableCommand {
         @Argument(help: "The consumer.", completion: .custom(NameCompletion.consumers))
         var name: String
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let consumers = try await client.get("/v1/consumers").decoded(ConsumersAnswer.self).consumers
             guard let consumer = consumers.first(where: { $0.name == name }) else {
-                throw ClusterError(
+                throw ToolError(
                     .failure, "there is no consumer '\(name)'",
                     hint: consumers.isEmpty ? nil : "the consumers are \(consumers.map(\.name).joined(separator: ", "))")
             }
             let last = try await client.get("/v1/segments").decoded([SegmentAnswer].self).last?.bytes ?? 0
             if confirmation.dryRun || consumer.behindBytes > last {
                 let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of the log are kept"
-                guard try confirmation.allows(change, connection.output) else { return .success }
+                guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }
             let answer = try await client.delete("/v1/consumers/\(AdminClient.encoded(pathPart: name))")
             try print(answer) { "consumer \(name.onOneLine) removed\n" }

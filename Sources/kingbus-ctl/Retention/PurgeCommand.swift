@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 
 struct PurgeCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -46,34 +48,30 @@ struct PurgeCommand: CtlCommand {
         if let to { _ = try GTIDSet(typed: to) }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         var request = PurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
         if force { request.force = true }
         let answer = try await client.post("/v1/purge", request)
         let plan = try answer.decoded(PurgeAnswer.self)
         // At a terminal there is nothing to confirm if nothing would be purged. A script always needs --yes, so that it does not fail only
         // on the day when there is something to purge.
-        if confirmation.dryRun || (plan.segments == 0 && Terminal.canAsk) {
+        if confirmation.dryRun || (plan.segments == 0 && StandardStreams.canAsk) {
             try print(answer) { plan.text }
             return .success
         }
         guard
-            try confirmation.allows(
+            try connection.dialogue(with: confirmation).allows(
                 "Purges \(plan.summary) on all nodes; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
-                    + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup,
-                connection.output)
+                    + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup)
         else { return .success }
         request.dryRun = false
         let done = try await client.post("/v1/purge", request)
-        try print(done) { () throws(ClusterError) in try done.decoded(PurgeAnswer.self).text }
+        try print(done) { () throws(ToolError) in try done.decoded(PurgeAnswer.self).text }
         return .success
     }
 }
 
 extension PurgeAnswer {
-    /// The number and size of the segments, without a full stop.
-    var summary: String { "\(segments) segment\(segments == 1 ? "" : "s") of \(Wording.bytes(bytes))" }
-
     /// The end of a question; empty if the proved backup keeps what it needs.
     var lossOfBackup: String { exceeded.contains { $0.kind == .backup } ? ", and the proved backup can no longer be rolled forward" : "" }
 

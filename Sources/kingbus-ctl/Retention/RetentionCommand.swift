@@ -1,5 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
+import Common
+import Job
 
 struct RetentionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -13,9 +16,9 @@ struct RetentionCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.get("/v1/retention")
-            try print(answer) { () throws(ClusterError) in try answer.decoded(RetentionAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(RetentionAnswer.self).text }
             return .success
         }
     }
@@ -57,39 +60,20 @@ struct RetentionCommand: AsyncParsableCommand {
             }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if let warning = retainBytes?.amount?.warning(asLimit: "--retain-bytes") { warn(warning) }
             let change = RetentionChange(retainBytes: retainBytes, retainAge: retainAge, segmentSize: segmentSize)
             if let most = try await change.largestPurge(client) {
                 let purge = "Purges \(most.summary) on all nodes now, and more as the log grows"
-                guard try confirmation.allows(purge, connection.output) else { return .success }
+                guard try connection.dialogue(with: confirmation).allows(purge) else { return .success }
             } else if confirmation.dryRun {
-                _ = try confirmation.allows("Sets the limits; nothing exceeds them now", connection.output)
+                _ = try connection.dialogue(with: confirmation).allows("Sets the limits; nothing exceeds them now")
                 return .success
             }
             let answer = try await client.put("/v1/retention", change)
-            try print(answer) { () throws(ClusterError) in try answer.decoded(RetentionAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(RetentionAnswer.self).text }
             return .success
         }
-    }
-}
-
-extension RetentionChange {
-    /// What the new limits would purge at once; nil for nothing.
-    func largestPurge(_ client: AdminClient) async throws(ClusterError) -> PurgeAnswer? {
-        var most: PurgeAnswer?
-        for request in purges {
-            let plan = try await client.post("/v1/purge", request).decoded(PurgeAnswer.self)
-            if plan.segments > most?.segments ?? 0 { most = plan }
-        }
-        return most
-    }
-
-    /// Purges with the same limits, to ask beforehand what they would delete.
-    var purges: [PurgeRequest] {
-        let bytes = retainBytes?.amount.map { PurgeRequest(keepBytes: $0, dryRun: true) }
-        let age = retainAge?.amount.map { PurgeRequest(keepAge: $0, dryRun: true) }
-        return [bytes, age].compactMap(\.self)
     }
 }
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 
 struct SegmentsCommand: RepeatedCommand {
     static let configuration = CommandConfiguration(
@@ -18,12 +19,12 @@ struct SegmentsCommand: RepeatedCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
 
-    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
+    func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
         // The files are the node's own, so it needs no leader.
         let answer = try await client.get("/v1/segments") { _ in true }
         guard connection.output == .table else { return CommandView(answer: answer) { "" } }
         let status = try await client.get("/v1/status", from: answer.endpoint).decoded(StatusAnswer.self)
-        return CommandView(answer: answer) { () throws(ClusterError) in
+        return CommandView(answer: answer) { () throws(ToolError) in
             Self.table(try answer.decoded(), executed: status.executedGTIDSet)
         }
     }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 
 struct ErrantCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -34,11 +35,11 @@ struct ErrantCommand: CtlCommand {
         guard cover || !force else { throw ValidationError("--force needs --cover") }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let path = "/v1/servers/\(AdminClient.encoded(pathPart: name))/errant"
         guard cover else {
             let answer = try await client.get(path)
-            try print(answer) { () throws(ClusterError) in try answer.decoded(ErrantAnswer.self).text(server: name) }
+            try print(answer) { () throws(ToolError) in try answer.decoded(ErrantAnswer.self).text(server: name) }
             return .success
         }
         var request = CoverRequest(force: force ? true : nil)
@@ -48,13 +49,13 @@ struct ErrantCommand: CtlCommand {
             covered.formUnion((try? GTIDSet(parsing: answer.coveredGTIDSet)) ?? GTIDSet())
             if answer.remainingGTIDSet.isEmpty { break }
             guard !answer.coveredGTIDSet.isEmpty else {
-                throw ClusterError(.failure, "the primary has not committed \(Wording.briefSet(answer.remainingGTIDSet))")
+                throw ToolError(.failure, "the primary has not committed \(Wording.briefSet(answer.remainingGTIDSet))")
             }
             request.gtidSet = answer.remainingGTIDSet
         }
         let result = try JSON.encode(CoverAnswer(coveredGTIDSet: "\(covered)", remainingGTIDSet: ""))
         let text = covered.isEmpty ? ErrantAnswer.nothing(name) : "covered with empty transactions: \(Wording.briefSet("\(covered)"))\n"
-        Terminal.write(connection.output == .json ? result + [UInt8(ascii: "\n")] : Array(text.utf8))
+        StandardStreams.write(connection.output == .json ? result + [UInt8(ascii: "\n")] : Array(text.utf8))
         return .success
     }
 }

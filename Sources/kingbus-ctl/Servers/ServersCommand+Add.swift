@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 import LogFormat
 import MySQLClient
 import MySQLWire
@@ -68,12 +70,12 @@ extension ServersCommand {
         @OptionGroup var confirmation: Confirmation
 
         func validate() throws {
-            do throws(ClusterError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
+            do throws(ToolError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
             guard clone || login == nil else { throw ValidationError("--login needs --clone") }
             guard login != nil || loginPasswordFile == nil else { throw ValidationError("--login-password-file needs --login") }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let server = try UpstreamURLs(parsing: [url])
             var addition = ServerAddition(
                 name: name, url: server.urls[0], password: try await password(for: server, client), priority: priority)
@@ -81,7 +83,7 @@ extension ServersCommand {
             let join = ServerJoin(addition: addition, client: client, report: report)
             guard let answer = clone ? try await copy(join) : try await add(join) else { return .success }
             try await join.waitForSemiSync(after: answer)
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 let problems = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.problems ?? []
                 return "\(name) is registered\n" + problems.map { "to do: \($0)\n" }.joined()
             }
@@ -89,7 +91,7 @@ extension ServersCommand {
         }
 
         /// - Returns: nil if the leader is to use the stored one.
-        private func password(for server: UpstreamURLs, _ client: AdminClient) async throws(ClusterError) -> String? {
+        private func password(for server: UpstreamURLs, _ client: AdminClient) async throws(ToolError) -> String? {
             // With --login, MYSQL_PWD is that user's password.
             let isGiven =
                 passwordFile ?? server.password != nil
@@ -102,7 +104,7 @@ extension ServersCommand {
         }
 
         /// - Returns: nil after a dry run.
-        private func add(_ join: ServerJoin) async throws(ClusterError) -> AdminClient.Answer? {
+        private func add(_ join: ServerJoin) async throws(ToolError) -> AdminClient.Answer? {
             let status = try await join.client.get("/v1/status").decoded(StatusAnswer.self)
             guard status.hasHandover else {
                 if confirmation.dryRun { try status.requireHandover(for: "--dry-run") }
@@ -113,25 +115,25 @@ extension ServersCommand {
             let plan = try await join.plan()
             let known = try await join.client.get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
             // A script that gives a registered server new values must not change more than these.
-            guard known == nil || plan.needsPreparation || confirmation.yes || confirmation.dryRun || Terminal.canAsk else {
+            guard known == nil || plan.needsPreparation || confirmation.yes || confirmation.dryRun || StandardStreams.canAsk else {
                 return try await join.client.post("/v1/servers", join.addition)
             }
             let changes = plan.changes + (confirmation.dryRun ? known?.differences(to: join.addition) ?? [] : [])
             guard
-                try confirmation.allows(
-                    changes.map { "\(name): \($0)" }, warnings: plan.warnings, needsYes: plan.needsPreparation, connection.output)
+                try connection.dialogue(with: confirmation).allows(
+                    changes.map { "\(name): \($0)" }, warnings: plan.warnings, needsYes: plan.needsPreparation)
             else { return nil }
             return plan.changes.isEmpty ? try await join.client.post("/v1/servers", join.addition) : try await join.run()
         }
 
         /// - Returns: nil after a dry run.
-        private func copy(_ join: ServerJoin) async throws(ClusterError) -> AdminClient.Answer? {
+        private func copy(_ join: ServerJoin) async throws(ToolError) -> AdminClient.Answer? {
             guard var url = try? MySQLURL(parsing: join.addition.url) else {
-                throw ClusterError(.usage, "the URL has characters that cannot be used", hint: "write mysql://user@host:port")
+                throw ToolError(.usage, "the URL has characters that cannot be used", hint: "write mysql://user@host:port")
             }
             // The leader would refuse these only after the copy.
             guard !name.isEmpty, name.first != ".", [name, zone ?? ""].allSatisfy(RegisteredServer.isName) else {
-                throw ClusterError(.usage, "a name and a zone must have \(RegisteredServer.nameRule)")
+                throw ToolError(.usage, "a name and a zone must have \(RegisteredServer.nameRule)")
             }
             var logins = [CloneCopy.Login(url: url, password: join.addition.password.map { SecretBytes($0.utf8) })]
             if let login {
@@ -139,8 +141,8 @@ extension ServersCommand {
                 logins.insert(
                     .init(url: url, password: try Credentials(url, loginPasswordFile, logLevel: connection.logLevel).password), at: 0)
             }
-            return try await ServerClone(join: join, copy: CloneCopy(logins: logins, report: report)) { (changes) throws(ClusterError) in
-                try confirmation.allows(changes, warnings: [], connection.output)
+            return try await ServerClone(join: join, copy: CloneCopy(logins: logins, report: report)) { (changes) throws(ToolError) in
+                try connection.dialogue(with: confirmation).allows(changes, warnings: [])
             }.run()
         }
     }

@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
+import Job
 
 struct ServersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -29,9 +31,9 @@ struct ServersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.get("/v1/servers")
-            try print(answer) { () throws(ClusterError) in try answer.decoded(ServersAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(ServersAnswer.self).text }
             return .success
         }
     }
@@ -59,13 +61,13 @@ struct ServersCommand: AsyncParsableCommand {
         @Argument(help: "The server.")
         var name: String
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let servers = try await client.get("/v1/servers").decoded(ServersAnswer.self).servers
             guard let server = servers.first(where: { $0.name == name }) else {
-                throw ClusterError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
+                throw ToolError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
             }
-            if servers.count == 1, !yes, Terminal.canAsk {
-                try Confirmation.ask(
+            if servers.count == 1, !yes, StandardStreams.canAsk {
+                try connection.dialogue.confirm(
                     "Load balancers that ask the nodes will refuse \(name), and its commits will still wait for the cluster")
             }
             let notes = try await client.remove(server, isLast: servers.count == 1)
@@ -92,9 +94,9 @@ struct ServersCommand: AsyncParsableCommand {
         @Argument(help: "The server.")
         var name: String
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/rejoin")
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 let server = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }
                 guard server?.standing != .member else { return "\(name) replicates, or is the primary\n" }
                 guard server?.version == nil else { return "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n" }

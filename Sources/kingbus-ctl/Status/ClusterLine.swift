@@ -1,4 +1,7 @@
 import ClusterAPI
+import ClusterSetup
+import Common
+import Job
 import Terminal
 
 /// One cluster in `status --all`.
@@ -12,24 +15,24 @@ struct ClusterLine: Encodable, Sendable {
     @Nullable var problem: String?
 
     /// Asks all known clusters at the same time.
-    static func all(_ options: ConnectionOptions) async throws(ClusterError) -> [ClusterLine] {
+    static func all(_ options: ConnectionOptions) async throws(ToolError) -> [ClusterLine] {
         let names = KnownClusters().names
-        guard !names.isEmpty else { throw ClusterError(.usage, "no cluster is known here", hint: "kingbus-ctl apply FILE makes one known") }
+        guard !names.isEmpty else { throw ToolError(.usage, "no cluster is known here", hint: "kingbus-ctl apply FILE makes one known") }
         let logLevel = options.logLevel
         return await withTaskGroup(of: ClusterLine.self) { group in
             for name in names {
                 var options = options
                 options.cluster = name
-                let access = Result { () throws(ClusterError) in try ClusterAccess(options) }
+                let access = Result { () throws(ToolError) in try ClusterAccess(options) }
                 group.addTask { await line(of: name, access, logLevel) }
             }
             return await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
         }
     }
 
-    private static func line(of name: String, _ access: Result<ClusterAccess, ClusterError>, _ logLevel: LogLevel) async -> ClusterLine {
-        do throws(ClusterError) {
-            return try await access.get().connect(logLevel: logLevel) { client async throws(ClusterError) in
+    private static func line(of name: String, _ access: Result<ClusterAccess, ToolError>, _ logLevel: LogLevel) async -> ClusterLine {
+        do throws(ToolError) {
+            return try await access.get().connect(logLevel: logLevel) { client async throws(ToolError) in
                 let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
                 let primary = try await client.get("/v1/primary").decoded(PrimaryAnswer.self).server
                 let problem = status.complaints.first?.headline

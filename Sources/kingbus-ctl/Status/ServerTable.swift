@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import Job
 
 /// The registered MySQL servers as a part of a view of the whole cluster.
 struct ServerTable {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 import LogFormat
 
 struct StatusCommand: RepeatedCommand {
@@ -43,14 +44,14 @@ struct StatusCommand: RepeatedCommand {
 
     func run() async throws {
         guard all else { return try await runWithCluster() }
-        try await exitAfter { () async throws(ClusterError) in
+        try await exitAfter { () async throws(ToolError) in
             let lines = try await ClusterLine.all(connection)
             try print(result: lines) { ClusterLine.text(lines) }
             return lines.allSatisfy { $0.state == "healthy" } ? .success : .degraded
         }
     }
 
-    func view(_ client: AdminClient) async throws(ClusterError) -> CommandView {
+    func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
         let deadline = ContinuousClock.now + Self.takeoverTime
         while true {
             // Nodes of older releases report only in the body that they have no leader.
@@ -60,7 +61,7 @@ struct StatusCommand: RepeatedCommand {
             let isChanging = status.isTakingOver || status.mayLackSemiSync && servers.contains { $0.role == .primary }
             guard isChanging, .now < deadline else {
                 return CommandView(answer: answer, outcome: status.complaints.isEmpty ? .success : .degraded) {
-                    StatusText(status: status, palette: Palette(isOn: Terminal.showsColour), servers: servers).text
+                    StatusText(status: status, palette: Palette(isOn: StandardStreams.showsColour), servers: servers).text
                 }
             }
             // If the task is cancelled, the next request reports it.
@@ -76,14 +77,9 @@ struct StatusCommand: RepeatedCommand {
 }
 
 extension StatusAnswer {
-    /// Whether MySQL servers can be registered. Nodes of older releases do not know them.
-    var hasServers: Bool { featureLevel ?? 0 >= FeatureLevel.four.rawValue }
-
     /// Whether the leader is connecting to the upstream, and there are no alerts. This is normal for a moment after a change of the leader.
     /// If it counted as a problem, a script that checks the status at that moment would report a failure that does not exist.
     var isTakingOver: Bool { upstream.state == .connecting && alerts.isEmpty }
-
-    var hasLeader: Bool { !(leader ?? "").isEmpty }
 
     /// The alert of a node that was removed from its cluster; nil for a member.
     var removal: AlertAnswer? { alerts.first { $0.has(.memberRemoved) } }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import Job
 
 /// A status as text for people.
 struct StatusText {

@@ -54,7 +54,7 @@ struct WaitCommand: CtlCommand {
         }
     }
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         var condition = WaitCondition(goal: goal, wanted: gtid)
         let clock = ContinuousClock()
         let deadline = clock.now + (timeout?.duration ?? Self.defaultTimeout)
@@ -66,12 +66,12 @@ struct WaitCommand: CtlCommand {
         var isSilent = false
         while true {
             var obstacles: [String] = []
-            var failures: [ClusterError] = []
+            var failures: [ToolError] = []
             for endpoint in endpoints {
                 let answer: AdminClient.Answer
                 let isOnly = endpoints.count == 1
                 let time = max(isOnly ? deadline - clock.now : min(deadline - clock.now, answerTimeout), Self.pollInterval)
-                do throws(ClusterError) {
+                do throws(ToolError) {
                     answer = try await client.get("/v1/status", from: endpoint, within: time, isRetried: isOnly || isSilent)
                 } catch {
                     guard error.code == .unreachable else { throw error }
@@ -94,7 +94,7 @@ struct WaitCommand: CtlCommand {
             guard clock.now + Self.pollInterval < deadline else {
                 throw lastObstacles.isEmpty
                     ? AdminClient.noAnswer(failures)
-                    : ClusterError(.timedOut, "timed out: \(lastObstacles.joined(separator: "; "))", hint: condition.hint)
+                    : ToolError(.timedOut, "timed out: \(lastObstacles.joined(separator: "; "))", hint: condition.hint)
             }
             // If the task is cancelled, the next request reports it.
             try? await Task.sleep(for: Self.pollInterval)
@@ -103,9 +103,9 @@ struct WaitCommand: CtlCommand {
 
     private func obstacle(
         to condition: inout WaitCondition, _ status: StatusAnswer, _ endpoint: String
-    ) throws(ClusterError) -> String? {
+    ) throws(ToolError) -> String? {
         do throws(CodecError) { return try condition.obstacle(in: status) } catch {
-            throw ClusterError(.failure, "\(endpoint): its executed GTID set cannot be read: \(error)")
+            throw ToolError(.failure, "\(endpoint): its executed GTID set cannot be read: \(error)")
         }
     }
 }

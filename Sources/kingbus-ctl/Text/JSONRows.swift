@@ -1,5 +1,7 @@
 import ClusterAPI
+import Common
 import FoundationEssentials
+import Job
 
 /// A JSON object as rows of names and values. So a command can also show fields that only newer nodes send.
 struct JSONRows: Decodable {
@@ -45,7 +47,7 @@ struct JSONRows: Decodable {
     }
 
     /// The rows as aligned lines.
-    static func text(_ body: [UInt8]) throws(ClusterError) -> String {
+    static func text(_ body: [UInt8]) throws(ToolError) -> String {
         do {
             let rows = try JSONDecoder().decode(JSONRows.self, from: Data(body)).rows
             guard let first = rows.first else { return "" }
@@ -53,7 +55,7 @@ struct JSONRows: Decodable {
             for row in rows.dropFirst() { table.add([row.name, row.value]) }
             return table.text
         } catch {
-            throw ClusterError(.failure, "the answer is not a JSON object (\(error))", hint: "print it with --output json")
+            throw ToolError(.failure, "the answer is not a JSON object (\(error))", hint: "print it with --output json")
         }
     }
 }

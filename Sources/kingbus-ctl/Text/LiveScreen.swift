@@ -1,4 +1,5 @@
 import Glibc
+import Job
 import Synchronization
 
 /// The terminal while a command shows the newest state again and again.
@@ -27,7 +28,7 @@ enum LiveScreen {
     /// - Returns: false if stdout is not a terminal that can be redrawn, or if neither a key nor ^C could end the command.
     static func open() -> Bool {
         guard isatty(STDOUT_FILENO) == 1, getenv("TERM").map({ String(cString: $0) }) != "dumb" else { return false }
-        guard isatty(STDIN_FILENO) == 1 || !isIgnored(SIGINT) else { return false }
+        guard isatty(STDIN_FILENO) == 1 || !StopSignals.isIgnored(SIGINT) else { return false }
         settings.initialize(to: termios())
         // Swift creates a static variable when it is first used, which must not happen in a signal handler. So this first use is here.
         wasContinued.store(false, ordering: .relaxed)
@@ -65,19 +66,11 @@ enum LiveScreen {
 
     private static func write(_ text: StaticString) { _ = Glibc.write(STDOUT_FILENO, text.utf8Start, text.utf8CodeUnitCount) }
 
-    /// Whether the process ignores a signal. If a script starts a command in the background, the shell makes the command ignore ^C.
-    static func isIgnored(_ number: Int32) -> Bool {
-        var action = sigaction()
-        sigaction(number, nil, &action)
-        // Swift cannot compare C functions. Both values have the size of a pointer.
-        return unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
-    }
-
     /// Restores the terminal before one of the signals has its usual effect.
     private static func catchSignals(_ numbers: [Int32]) {
         for number in numbers {
             // After an ignored signal, the process continues. A handler would close its screen.
-            guard !isIgnored(number) else { continue }
+            guard !StopSignals.isIgnored(number) else { continue }
             var action = sigaction()
             action.__sigaction_handler.sa_handler = { number in
                 LiveScreen.restore()
@@ -116,7 +109,7 @@ enum LiveScreen {
         guard isOpen.load(ordering: .relaxed) else { return }
         let size = Self.size
         let shown = lines.prefix(size.rows).map { cut($0, to: size.columns) + "\u{1b}[K" }
-        Terminal.write(Array("\u{1b}[H\(shown.joined(separator: "\r\n"))\u{1b}[J".utf8))
+        StandardStreams.write(Array("\u{1b}[H\(shown.joined(separator: "\r\n"))\u{1b}[J".utf8))
     }
 
     /// The next key that was pressed; nil if there is none.

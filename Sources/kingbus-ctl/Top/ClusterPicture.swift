@@ -20,7 +20,7 @@ struct ClusterPicture {
         /// The time of the last answer, or of the first request if there was no answer yet.
         var heardAt: Instant
         /// Why the last request failed; nil if it was answered.
-        var failure: ClusterError?
+        var failure: ToolError?
         var transactions = Rate()
         /// What the node's replicas have received, by the number of the connection.
         var replicas: [UInt64: Rate] = [:]
@@ -68,7 +68,7 @@ struct ClusterPicture {
         }
     }
 
-    mutating func add(_ failure: ClusterError, from endpoint: String) { sources[endpoint]?.failure = failure }
+    mutating func add(_ failure: ToolError, from endpoint: String) { sources[endpoint]?.failure = failure }
 
     /// - Parameter endpoint: an address with the scheme that the members use, too.
     private static func address(of member: MemberStatus, scheme endpoint: String) -> String? {
@@ -79,7 +79,7 @@ struct ClusterPicture {
     private func isSilent(_ source: Source, at now: Instant) -> Bool { source.failure != nil || now - source.heardAt > Self.maxSilence }
 
     /// The errors of all addresses, if none has ever answered and all have failed.
-    var failures: [ClusterError]? {
+    var failures: [ToolError]? {
         let failures = endpoints.compactMap { sources[$0]?.failure }
         return failures.count == endpoints.count && sources.values.allSatisfy { $0.status == nil } ? failures : nil
     }
@@ -147,7 +147,7 @@ struct ClusterPicture {
             silentSeconds: own.isEmpty ? (now - main.heardAt) / .seconds(1) : nil)
     }
 
-    private static func alert(_ member: MemberStatus, _ address: String, _ failure: ClusterError?, isHeard: Bool) -> AlertAnswer {
+    private static func alert(_ member: MemberStatus, _ address: String, _ failure: ToolError?, isHeard: Bool) -> AlertAnswer {
         AlertAnswer(
             code: .memberUnreachable,
             message: "member \(member.name) does not answer: \(failure?.message ?? address)"

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import LogFormat
 import Synchronization
 
@@ -41,7 +42,7 @@ final class ClusterPoll: Sendable {
         while !Task.isCancelled {
             let now = ContinuousClock.now
             var next = now + Self.interval
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
                 let isMain = picture.withLock { picture in
                     picture.add(status, from: endpoint, at: .now)
@@ -67,7 +68,7 @@ final class ClusterPoll: Sendable {
         }
     }
 
-    private func get(_ path: String, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer {
+    private func get(_ path: String, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer {
         try await client.get(path, from: endpoint, within: Self.timeout, isRetried: true)
     }
 }

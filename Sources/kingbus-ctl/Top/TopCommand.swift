@@ -1,5 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Common
+import Job
 
 struct TopCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -32,12 +34,12 @@ struct TopCommand: CtlCommand {
     @Flag(help: "Print one view and end. This is the default if the output is not a terminal, or is JSON.")
     var once = false
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let poll = ClusterPoll(client)
         guard !once, connection.output == .table, LiveScreen.open() else { return try await printOnce(poll) }
         defer { LiveScreen.close() }
-        let palette = Palette(isOn: Terminal.showsColour)
-        var refusal: ClusterError?
+        let palette = Palette(isOn: StandardStreams.showsColour)
+        var refusal: ToolError?
         var isPaused = false
         var shown: TopView?
         var next = ContinuousClock.now
@@ -66,12 +68,12 @@ struct TopCommand: CtlCommand {
         return .success
     }
 
-    private func printOnce(_ poll: ClusterPoll) async throws(ClusterError) -> CtlOutcome {
+    private func printOnce(_ poll: ClusterPoll) async throws(ToolError) -> CtlOutcome {
         let deadline = ContinuousClock.now + Self.onceTime
         await poll.run { poll.read(\.isComplete) || .now >= deadline }
         guard let view = poll.read({ $0.view(at: .now) }) else { throw AdminClient.noAnswer(poll.read(\.failures) ?? []) }
         try print(result: view) {
-            TopText(view: view, palette: Palette(isOn: Terminal.showsColour)).lines().map { $0 + "\n" }.joined()
+            TopText(view: view, palette: Palette(isOn: StandardStreams.showsColour)).lines().map { $0 + "\n" }.joined()
         }
         return view.outcome
     }

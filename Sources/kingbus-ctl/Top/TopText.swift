@@ -1,4 +1,5 @@
 import ClusterAPI
+import Job
 import LogFormat
 
 /// The view of `top` as lines for people.

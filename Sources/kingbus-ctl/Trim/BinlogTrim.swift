@@ -8,9 +8,9 @@ import Common
 /// and repeated. When the server has started, the cluster checks whether the server still has these transactions.
 struct BinlogTrim {
     /// The servers as a node sees them.
-    typealias Servers = () async throws(ClusterError) -> ServersAnswer
+    typealias Servers = () async throws(ToolError) -> ServersAnswer
     /// Asks the leader what can be cut from the binary log of the server with this name.
-    typealias Claim = (String, BinlogContent) async throws(ClusterError) -> TrimAnswer
+    typealias Claim = (String, BinlogContent) async throws(ToolError) -> TrimAnswer
 
     struct Result: Encodable, Hashable {
         /// The transactions that were cut.
@@ -44,7 +44,7 @@ struct BinlogTrim {
         }
         let surplus: GTIDSet
         let answer: TrimAnswer
-        do throws(ClusterError) {
+        do throws(ToolError) {
             guard let server = try await servers().servers.first(where: { $0.serverUUID == stopped.serverUUID }) else {
                 return Result(reason: "the server is not registered (see kingbus-ctl servers add)", needsAttention: true)
             }
@@ -62,9 +62,9 @@ struct BinlogTrim {
         return Result(gtidSet: "\(surplus)", keptIn: try binlog.cut(surplus, keepingIn: stopped.directory))
     }
 
-    private static func set(_ answer: TrimAnswer) throws(ClusterError) -> GTIDSet {
+    private static func set(_ answer: TrimAnswer) throws(ToolError) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: answer.gtidSet) } catch {
-            throw ClusterError(.failure, "the cluster's answer is not a GTID set: \(error.reason)")
+            throw ToolError(.failure, "the cluster's answer is not a GTID set: \(error.reason)")
         }
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 import Terminal
 
 struct TrimCommand: CtlCommand {
@@ -33,19 +34,21 @@ struct TrimCommand: CtlCommand {
         help: ArgumentHelp("The file of the server's log_bin_index. (default: the one in the data directory)", valueName: "file"))
     var logBinIndex: String?
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let result: BinlogTrim.Result
         do {
             result = try await BinlogTrim(directory: directory, index: logBinIndex).run(
-                servers: { () async throws(ClusterError) in try await client.get("/v1/servers").decoded() },
-                claim: { (name, content) async throws(ClusterError) in
+                servers: { () async throws(ToolError) in try await client.get("/v1/servers").decoded() },
+                claim: { (name, content) async throws(ToolError) in
                     try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/trim", content).decoded()
                 })
-        } catch { throw ClusterError(.failure, "nothing was cut: \(error)") }
+        } catch { throw ToolError(.failure, "nothing was cut: \(error)") }
         switch connection.output {
-        case .json: Terminal.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
+        case .json: StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
-            if let file = result.keptIn { Terminal.write(Array("cut from the binary log: \(result.gtidSet)\nkept in \(file)\n".utf8)) }
+            if let file = result.keptIn {
+                StandardStreams.write(Array("cut from the binary log: \(result.gtidSet)\nkept in \(file)\n".utf8))
+            }
         }
         if let reason = result.reason {
             let level = result.needsAttention ? LogLevel.warning : .notice

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Job
 
 struct UpstreamCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -14,9 +15,9 @@ struct UpstreamCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.get("/v1/upstream")
-            try print(answer) { () throws(ClusterError) in try JSONRows.text(answer.body) }
+            try print(answer) { () throws(ToolError) in try JSONRows.text(answer.body) }
             return .success
         }
     }
@@ -57,18 +58,18 @@ struct UpstreamCommand: AsyncParsableCommand {
         var force = false
 
         func validate() throws {
-            do throws(ClusterError) { _ = try UpstreamURLs(parsing: urls) } catch { throw ValidationError(error.description) }
+            do throws(ToolError) { _ = try UpstreamURLs(parsing: urls) } catch { throw ValidationError(error.description) }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let candidates = try UpstreamURLs(parsing: urls)
             let current = try await client.get("/v1/upstream").decoded(UpstreamAnswer.self)
             let list = candidates.urls.joined(separator: ", ")
             if !current.urls.isEmpty {
                 let change = "Replaces the upstream \(current.urls.joined(separator: ", ")) by \(list)"
-                guard try confirmation.allows(change, connection.output) else { return .success }
+                guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             } else if confirmation.dryRun {
-                _ = try confirmation.allows("Sets the upstream \(list)", connection.output)
+                _ = try connection.dialogue(with: confirmation).allows("Sets the upstream \(list)")
                 return .success
             }
             let change = UpstreamChange(
@@ -85,7 +86,7 @@ struct UpstreamCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             try print(try await client.post("/v1/upstream/start")) { "upstream started\n" }
             return .success
         }
@@ -111,12 +112,12 @@ struct UpstreamCommand: AsyncParsableCommand {
         @Argument(help: "on or off.")
         var state: Switch
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let change =
                 state == .on
                 ? "Acknowledges commits; the upstream then reports them although its other replicas may lack them"
                 : "Acknowledges no more commits; they wait for the upstream's other semi-synchronous replicas, also if there are none"
-            guard try confirmation.allows(change, connection.output) else { return .success }
+            guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             try print(try await client.put("/v1/upstream/acknowledge", AcknowledgeChange(enabled: state == .on))) {
                 state == .on ? "the cluster acknowledges commits\n" : "the cluster only listens\n"
             }
@@ -149,7 +150,7 @@ struct UpstreamCommand: AsyncParsableCommand {
             guard try !GTIDSet(typed: gtid).isEmpty else { throw ValidationError("--gtid is an empty set") }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.post("/v1/upstream/skip", UpstreamSkip(gtidSet: gtid.asTypedGTIDSet, force: force))
             try print(answer) { "skipped: \(gtid)\n" }
             return .success
@@ -167,9 +168,9 @@ struct UpstreamCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var confirmation: Confirmation
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let change = "Stops reading from the upstream; replicas get no new transactions"
-            guard try confirmation.allows(change, connection.output) else { return .success }
+            guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             try print(try await client.post("/v1/upstream/stop")) { "upstream stopped\n" }
             return .success
         }

@@ -45,10 +45,10 @@ extension UpstreamCommand {
         var timeout: WaitTime?
 
         func validate() throws {
-            do throws(ClusterError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
+            do throws(ToolError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
         }
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let server = try UpstreamURLs(parsing: [url])
             let current = try await client.get("/v1/upstream").decoded(UpstreamAnswer.self)
             let change = UpstreamSwitch(
@@ -63,10 +63,10 @@ extension UpstreamCommand {
 
         /// Repeats the request as long as the new server is behind. Because of the version in the request, the change cannot be made twice.
         private func send(_ change: UpstreamSwitch, _ client: AdminClient, until deadline: ContinuousClock.Instant)
-            async throws(ClusterError)
+            async throws(ToolError)
         {
             while true {
-                do throws(ClusterError) {
+                do throws(ToolError) {
                     _ = try await client.post("/v1/upstream/switch", change)
                     return
                 } catch { guard error.code == .timedOut, .now < deadline else { throw error } }
@@ -77,14 +77,14 @@ extension UpstreamCommand {
         /// - Returns: the address that the cluster reads from.
         private func waitForPull(
             from url: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
-        ) async throws(ClusterError) -> HostPort {
+        ) async throws(ToolError) -> HostPort {
             let wanted = (try? MySQLURL(parsing: url)).map { HostPort(host: $0.host, port: $0.port) }
             while true {
                 let upstream = try await client.get("/v1/status").decoded(StatusAnswer.self).upstream
                 let address = upstream.host.map { HostPort(host: $0, port: upstream.port ?? MySQLURL.defaultPort) }
                 if let address, address == wanted, upstream.state == .running { return address }
                 guard .now < deadline else {
-                    throw ClusterError(
+                    throw ToolError(
                         .timedOut, "the upstream was changed, but nothing is read from it yet: \(upstream.reason ?? "\(upstream.state)")",
                         hint: "kingbus-ctl status shows when it is")
                 }

@@ -10,20 +10,20 @@ struct UpstreamURLs: Hashable {
     private(set) var urls: [String] = []
     private(set) var password: String?
 
-    init(parsing texts: [String]) throws(ClusterError) {
+    init(parsing texts: [String]) throws(ToolError) {
         for text in texts {
             guard !text.hasPrefix("-") else {
-                throw ClusterError(.usage, "an option is unknown", hint: "see kingbus-ctl upstream --help")
+                throw ToolError(.usage, "an option is unknown", hint: "see kingbus-ctl upstream --help")
             }
             let url: MySQLURL
             // The error does not repeat the text, which may contain a password.
-            do { url = try MySQLURL(parsing: text) } catch { throw ClusterError(.usage, error.reason) }
+            do { url = try MySQLURL(parsing: text) } catch { throw ToolError(.usage, error.reason) }
             guard !url.user.isEmpty else {
-                throw ClusterError(.usage, "\(url.withoutPassword) has no user", hint: "write mysql://user@host:port")
+                throw ToolError(.usage, "\(url.withoutPassword) has no user", hint: "write mysql://user@host:port")
             }
             if let found = url.password {
                 guard password == nil || password == found else {
-                    throw ClusterError(
+                    throw ToolError(
                         .usage, "the URLs have different passwords",
                         hint: "all servers must accept the same one; give it with --password-file")
                 }
@@ -36,7 +36,7 @@ struct UpstreamURLs: Hashable {
     /// The password for the servers: from a file, the URLs, the environment, or a person. Nil if there is none.
     ///
     /// - Parameter file: the value of `--password-file`.
-    func password(file: String?, _ logLevel: LogLevel) throws(ClusterError) -> String? {
+    func password(file: String?, _ logLevel: LogLevel) throws(ToolError) -> String? {
         if password != nil {
             LogLevel.warning.logLine(
                 "other users of this machine can see a password in a URL; use --password-file", tool: "kingbus-ctl", threshold: logLevel)

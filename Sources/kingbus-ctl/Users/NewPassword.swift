@@ -10,19 +10,19 @@ struct NewPassword: ParsableArguments {
     var passwordFile: String?
 
     /// - Parameter warn: gets the reason if only other clients than MySQL's replicas can use the password.
-    func read(for user: String, warn: (String) -> Void) throws(ClusterError) -> String {
+    func read(for user: String, warn: (String) -> Void) throws(ToolError) -> String {
         let password = if let passwordFile { try SecretFile.read(passwordFile) } else { try typed(for: user) }
         // A password that is not UTF-8 would be stored with other characters.
-        guard !password.contains("\u{fffd}") else { throw ClusterError(.usage, "the password is not valid UTF-8") }
+        guard !password.contains("\u{fffd}") else { throw ToolError(.usage, "the password is not valid UTF-8") }
         ReplicaPassword.objection(toByteCount: password.utf8.count).map(warn)
         return password
     }
 
-    private func typed(for user: String) throws(ClusterError) -> String {
+    private func typed(for user: String) throws(ToolError) -> String {
         guard let first = PasswordInput.ask("New password of \(user): "), !first.isEmpty else {
-            throw ClusterError(.usage, "no password is given", hint: "name a file with --password-file")
+            throw ToolError(.usage, "no password is given", hint: "name a file with --password-file")
         }
-        guard PasswordInput.ask("The same again: ") == first else { throw ClusterError(.usage, "the two passwords differ") }
+        guard PasswordInput.ask("The same again: ") == first else { throw ToolError(.usage, "the two passwords differ") }
         return first.withBytes { String(decoding: $0, as: UTF8.self) }
     }
 }

@@ -1,5 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Common
+import Job
 
 struct UsersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -21,9 +23,9 @@ struct UsersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.get("/v1/users")
-            try print(answer) { () throws(ClusterError) in try answer.decoded(UsersAnswer.self).text }
+            try print(answer) { () throws(ToolError) in try answer.decoded(UsersAnswer.self).text }
             return .success
         }
     }
@@ -50,11 +52,11 @@ struct UsersCommand: AsyncParsableCommand {
         @Flag(help: "Let the user ask for the definitions of tables, as canal and go-mysql do. See users definitions.")
         var definitions = false
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             var addition = UserAddition(name: name, password: try newPassword.read(for: name, warn: warn))
             if definitions { addition.definitions = true }
             let answer = try await client.post("/v1/users", addition)
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 let isFirst = try answer.decoded(UsersAnswer.self).users.count == 1
                 return "user \(name) added\n" + (isFirst ? "it is the only user: nobody else can log in any more\n" : "")
             }
@@ -89,10 +91,10 @@ struct UsersCommand: AsyncParsableCommand {
         )
         var keepOld: AgeAmount?
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let change = PasswordChange(name: name, password: try newPassword.read(for: name, warn: warn), keepOld: keepOld)
             let answer = try await client.put("/v1/users", change)
-            try print(answer) { () throws(ClusterError) in
+            try print(answer) { () throws(ToolError) in
                 let end = try answer.decoded(UsersAnswer.self).users.first { $0.name == name }?.oldPasswordUntil
                 return "password of \(name) set; \(end.map { "the old one works until \($0)" } ?? "no older one works")\n"
             }
@@ -126,7 +128,7 @@ struct UsersCommand: AsyncParsableCommand {
         @Argument(help: "on or off.")
         var state: Switch
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let path = "/v1/users/\(AdminClient.encoded(pathPart: name))/definitions"
             let answer = try await client.put(path, DefinitionsChange(enabled: state == .on))
             try print(answer) { "definitions are \(state) for \(name)\n" }
@@ -152,10 +154,10 @@ struct UsersCommand: AsyncParsableCommand {
         @Argument(help: "The user.", completion: .custom(NameCompletion.users))
         var name: String
 
-        func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let users = try await client.get("/v1/users").decoded(UsersAnswer.self).users
             guard let user = users.first(where: { $0.name == name }) else {
-                throw ClusterError(.failure, "there is no user '\(name)'", hint: "kingbus-ctl users list shows all users")
+                throw ToolError(.failure, "there is no user '\(name)'", hint: "kingbus-ctl users list shows all users")
             }
             let answer = try await client.delete("/v1/users/\(AdminClient.encoded(pathPart: name))")
             let connected =

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Job
 
 /// The result of `verify`.
 struct Agreement {

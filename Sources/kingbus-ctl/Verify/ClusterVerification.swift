@@ -1,8 +1,9 @@
 import ClusterAPI
+import Common
 
 /// Asks every member of a cluster for its log's checksum, and compares them.
 struct ClusterVerification {
-    typealias Get = @Sendable (_ path: String, _ endpoint: String) async throws(ClusterError) -> AdminClient.Answer
+    typealias Get = @Sendable (_ path: String, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer
 
     /// The addresses to ask first. They are also tried for members that do not answer at the address that the cluster knows.
     let endpoints: [String]
@@ -14,7 +15,7 @@ struct ClusterVerification {
         var endpoint: String?
     }
 
-    func run() async throws(ClusterError) -> Agreement {
+    func run() async throws(ToolError) -> Agreement {
         let (status, first) = try await anyStatus()
         let scheme = first.hasPrefix("https://") ? "https://" : "http://"
         var candidates: [Candidate] = []
@@ -23,13 +24,13 @@ struct ClusterVerification {
         guard let lowest = found.min(by: { ($0.node.appliedIndex ?? 0) < ($1.node.appliedIndex ?? 0) }),
             let index = lowest.node.appliedIndex
         else {
-            throw ClusterError(
+            throw ToolError(
                 .unreachable, "no member answers: \(candidates.compactMap(\.node.problem).joined(separator: ", "))",
                 hint: "name the nodes' --admin-listen addresses with --admin")
         }
         for position in candidates.indices {
             guard let endpoint = candidates[position].endpoint else { continue }
-            do throws(ClusterError) { candidates[position].node.chain = try await chain(at: index, endpoint) } catch {
+            do throws(ToolError) { candidates[position].node.chain = try await chain(at: index, endpoint) } catch {
                 candidates[position].node.problem = error.message
                 candidates[position].endpoint = nil
             }
@@ -38,23 +39,23 @@ struct ClusterVerification {
             nodes: candidates.map(\.node), index: index, gtidSet: lowest.node.executedGTIDSet ?? "", difference: nil)
         guard agreement.groups.count > 1 else {
             guard !agreement.compared.isEmpty else {
-                throw ClusterError(
+                throw ToolError(
                     .failure, "no member can be compared: \(candidates.compactMap(\.node.problem).joined(separator: ", "))")
             }
             return agreement
         }
         let comparable = candidates.compactMap(\.endpoint)
-        let difference = try await FirstDifference(below: index) { index throws(ClusterError) in try await look(at: index, comparable) }
+        let difference = try await FirstDifference(below: index) { index throws(ToolError) in try await look(at: index, comparable) }
         agreement.difference = Agreement.Difference(index: difference.index, isFirst: difference.isExact)
         return agreement
     }
 
     /// The cluster as one node sees it, and that node's address. A removed node is the last choice, because it does not know the members.
-    private func anyStatus() async throws(ClusterError) -> (StatusAnswer, String) {
-        var failures: [ClusterError] = []
+    private func anyStatus() async throws(ToolError) -> (StatusAnswer, String) {
+        var failures: [ToolError] = []
         var removed: (StatusAnswer, String)?
         for endpoint in endpoints {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
                 if status.removal == nil { return (status, endpoint) }
                 removed = removed ?? (status, endpoint)
@@ -72,7 +73,7 @@ struct ClusterVerification {
         let known = member.admin.flatMap { $0.isEmpty ? nil : scheme + $0 }
         var node = Agreement.Node(name: member.name, admin: known, appliedIndex: nil, executedGTIDSet: nil, chain: nil, problem: nil)
         for endpoint in (known.map { [$0] } ?? []) + endpoints.filter({ $0 != known }) {
-            do throws(ClusterError) {
+            do throws(ToolError) {
                 let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
                 guard status.node == member.name, status.clusterID == cluster.clusterID else {
                     // An address of --admin usually belongs to another member, which is no problem.
@@ -96,15 +97,15 @@ struct ClusterVerification {
         return Candidate(node: node, endpoint: nil)
     }
 
-    private func chain(at index: UInt64, _ endpoint: String) async throws(ClusterError) -> String {
+    private func chain(at index: UInt64, _ endpoint: String) async throws(ToolError) -> String {
         try await get("/v1/entries/\(index)", endpoint).decoded(EntryAnswer.self).chain
     }
 
-    private func look(at index: UInt64, _ endpoints: [String]) async throws(ClusterError) -> FirstDifference.Look {
+    private func look(at index: UInt64, _ endpoints: [String]) async throws(ToolError) -> FirstDifference.Look {
         var first: String?
         for endpoint in endpoints {
             let chain: String
-            do throws(ClusterError) { chain = try await self.chain(at: index, endpoint) } catch {
+            do throws(ToolError) { chain = try await self.chain(at: index, endpoint) } catch {
                 // The node has purged the entry, so it is not known whether the entry was equal.
                 guard error.code == .failure else { throw error }
                 return .unknown

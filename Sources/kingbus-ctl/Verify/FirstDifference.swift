@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 
 /// Finds the first entry in which logs differ, if a later entry is known to differ.
 ///
@@ -19,7 +20,7 @@ struct FirstDifference {
     /// - Parameters:
     ///   - last: an entry in which the logs differ.
     ///   - look: compares the nodes at an earlier entry.
-    init(below last: UInt64, look: (UInt64) async throws(ClusterError) -> Look) async throws(ClusterError) {
+    init(below last: UInt64, look: (UInt64) async throws(ToolError) -> Look) async throws(ToolError) {
         index = last
         isExact = last == 1
         // The search continues after this entry: the logs are equal up to it, or a node has purged it.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 
 struct VerifyCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -22,7 +23,7 @@ struct VerifyCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run(_ client: AdminClient) async throws(ClusterError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let agreement = try await ClusterVerification(endpoints: client.endpoints, get: client.get(_:from:)).run()
         try print(result: agreement.json) { agreement.text }
         return agreement.outcome

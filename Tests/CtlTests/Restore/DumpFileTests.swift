@@ -3,6 +3,8 @@ import Common
 import TestSupport
 import Testing
 
+@testable import DataRecovery
+@testable import Job
 @testable import kingbus_ctl
 
 @Suite struct DumpFileTests {
@@ -67,7 +69,7 @@ import Testing
             (dump(head: position), "has no GTIDs"), (dump(head: "SET @@GLOBAL.GTID_PURGED='x';"), "cannot be read"),
         ])
     func refusals(text: String, reason: String) {
-        #expect(#expect(throws: ClusterError.self) { try open(text) }?.message.contains(reason) == true)
+        #expect(#expect(throws: ToolError.self) { try open(text) }?.message.contains(reason) == true)
     }
 
     @Test("a statement ends only with its delimiter at the end of a line")

@@ -1,6 +1,7 @@
 import Common
 import Testing
 
+@testable import DataRecovery
 @testable import kingbus_ctl
 
 @Suite struct LogSurveyTests {

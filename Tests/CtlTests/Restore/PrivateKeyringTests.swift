@@ -2,6 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import DataRecovery
 @testable import kingbus_ctl
 
 @Suite struct PrivateKeyringTests {

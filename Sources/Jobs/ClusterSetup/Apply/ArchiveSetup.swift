@@ -1,0 +1,116 @@
+import Archive
+import ClusterAPI
+import Common
+import Job
+import ObjectStore
+
+/// The settings of an archive, as `archive set` or the cluster's file gives them.
+package struct ArchiveSetup {
+    /// Without the contents of the files.
+    let settings: ArchiveChange
+    let credentialsFile: String?
+    let keyFile: String?
+    let oldKeyFile: String?
+    /// Whether the limit of age is written like `6m`.
+    let mayMeanMonths: Bool
+    let dialogue: Dialogue
+
+    package init(
+        settings: ArchiveChange, credentialsFile: String?, keyFile: String?, oldKeyFile: String?, mayMeanMonths: Bool, dialogue: Dialogue
+    ) {
+        self.settings = settings
+        self.credentialsFile = credentialsFile
+        self.keyFile = keyFile
+        self.oldKeyFile = oldKeyFile
+        self.mayMeanMonths = mayMeanMonths
+        self.dialogue = dialogue
+    }
+
+    var url: String? { settings.url }
+
+    /// The request, with the contents of the files.
+    package func change(_ client: AdminClient) async throws(ToolError) -> ArchiveChange {
+        var change = settings
+        if let credentials = try await credentials(client) {
+            (change.accessKeyID, change.secretAccessKey) = (credentials.accessKeyID, credentials.secretAccessKey)
+            change.sessionToken = credentials.sessionToken
+            do throws(StoreError) { change.url = try url.map(StoreURL.init(parsing:))?.completed(by: credentials).description } catch {
+                throw ToolError(.failure, error.message)
+            }
+            if let warning = credentials.warningIfStored { dialogue.warn(warning) }
+        }
+        (change.keys, change.oldKeys) = (try keys(in: keyFile), try keys(in: oldKeyFile))
+        return change
+    }
+
+    package func perform(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> AdminClient.Answer {
+        let answer = try await client.changeArchive(.set(change))
+        if let expiry = try answer.decoded(ArchiveAnswer.self).expiry {
+            dialogue.warn("a rule of the bucket deletes objects (\(expiry)); set --retain-age to a shorter time, or the archive gets holes")
+        }
+        return answer
+    }
+
+    /// The section of the credentials file that the URL names.
+    private func credentials(_ client: AdminClient) async throws(ToolError) -> StoreCredentials? {
+        guard let credentialsFile else { return nil }
+        let url = if let url { url } else { try await client.get("/v1/archive").decoded(ArchiveAnswer.self).url ?? "" }
+        var profile: String?
+        if case .s3(let location)? = try? StoreURL(parsing: url).place { profile = location.profile }
+        do { return try StoreCredentials(file: credentialsFile, profile: profile) } catch {
+            throw ToolError(.failure, error.message)
+        }
+    }
+
+    /// The lines of a key file that have keys.
+    private func keys(in keyFile: String?) throws(ToolError) -> [String]? {
+        guard let keyFile else { return nil }
+        let keys: ArchiveKeys
+        do { keys = try ArchiveKeys(file: keyFile) } catch { throw ToolError(.failure, "\(error)") }
+        return keys.keyFile.withBytes { String(decoding: $0, as: UTF8.self) }.split(separator: "\n").map(String.init)
+    }
+
+    /// A sentence for each loss: the cluster forgets archived segments or a key, or the new limits delete something or may be a mistake.
+    package func losses(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> [String] {
+        var losses = [try await lossByBeginning(change, client), try await lossByLimits(client)].compactMap(\.self)
+        if let forgetKey = settings.forgetKey {
+            losses.append("Forgets the key \(forgetKey); replicas can then no longer get what it has encrypted")
+        }
+        if mayMeanMonths, let seconds = settings.retainAge?.amount?.seconds {
+            losses.append("Keeps the archive for only \(seconds / 60) minutes; m does not mean months")
+        }
+        return losses
+    }
+
+    private func lossByBeginning(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> String? {
+        guard settings.new == true else { return nil }
+        var trial = change
+        trial.dryRun = true
+        if let hidden = try await client.hiddenTransactions(.set(trial), dialogue) { return "Begins the archive again; \(hidden)" }
+        guard try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 0 else { return nil }
+        return "Begins the archive again; replicas can then no longer get what only the former one has"
+    }
+
+    private func lossByLimits(_ client: AdminClient) async throws(ToolError) -> String? {
+        let bytes = settings.retainBytes?.amount.map { ArchivePurgeRequest(keepBytes: $0, dryRun: true) }
+        let age = settings.retainAge?.amount.map { ArchivePurgeRequest(keepAge: $0, dryRun: true) }
+        let requests = [bytes, age].compactMap(\.self)
+        var most: PurgeAnswer?
+        if !requests.isEmpty, settings.new != true, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 1 {
+            for request in requests {
+                let plan = try await client.changeArchive(.purge(request)).decoded(PurgeAnswer.self)
+                if plan.segments > most?.segments ?? 0 { most = plan }
+            }
+        }
+        return most.map { "Deletes \($0.summary) from the archive now, and more as it grows" }
+    }
+}
+
+extension StoreCredentials {
+    /// What a person must know before the cluster stores this key; nil if it does not expire.
+    var warningIfStored: String? {
+        guard sessionToken != nil else { return nil }
+        return "the key has a session token, so it is temporary: the archive stops when it expires. Only credentials that the nodes "
+            + "find themselves are renewed; --no-credentials lets them do that"
+    }
+}

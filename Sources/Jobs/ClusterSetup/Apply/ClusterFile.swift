@@ -1,0 +1,241 @@
+import ClusterAPI
+import Common
+import Glibc
+import Job
+import LogFormat
+import MySQLWire
+import Terminal
+
+/// The file that describes a cluster, for `apply`. It has no secrets, only the names of files, and never says which server is the primary.
+///
+/// What it leaves out is nil, and stays as it is in the cluster.
+package struct ClusterFile {
+    struct User {
+        var name: String
+        var passwordFile: String?
+        var definitions = false
+    }
+
+    /// Reads the options of `archive set`, which are the keys of the archive here.
+    package typealias ArchiveParser = ([String]) throws(ToolError) -> ArchiveSetup
+
+    private typealias Problem = YAMLNode.Problem
+    package static let defaultAdminPort: UInt16 = 8707
+
+    package private(set) var name: String = ""
+    /// The admin addresses, the token, the authority, and the files with passwords.
+    package private(set) var access: ClusterAccess = ClusterAccess(endpoints: [])
+    private(set) var retention = RetentionChange()
+    private(set) var servers: [(addition: ServerAddition, passwordFile: String?)]?
+    private(set) var isAutomatic: Bool?
+    private(set) var policy = FailoverSettingsChange()
+    private(set) var archive: ArchiveSetup?
+    private(set) var users: [User]?
+    /// Relative paths begin here.
+    private let folder: String
+    private let parseArchive: ArchiveParser
+
+    /// - Throws: with the line and the cause.
+    package init(reading path: String, parseArchive: @escaping ArchiveParser) throws(ToolError) {
+        let text: String?
+        do throws(ToolError) { text = try TextFile.read(path) } catch { throw ToolError(.usage, "\(error)") }
+        guard let text else {
+            throw ToolError(.usage, "\(path) does not exist", hint: "kingbus-ctl init or kingbus-ctl export makes such a file")
+        }
+        try self.init(parsing: text, path: path, parseArchive: parseArchive)
+    }
+
+    package init(parsing text: String, path: String, parseArchive: @escaping ArchiveParser) throws(ToolError) {
+        self.parseArchive = parseArchive
+        self.folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
+        do throws(Problem) { try read(try YAMLNode(parsing: text)) } catch {
+            throw ToolError(.usage, "\(path), line \(error.line): \(error.reason.onOneLine)")
+        }
+        guard !name.isEmpty, !access.endpoints.isEmpty else {
+            throw ToolError(.usage, "\(path) lacks the key \(name.isEmpty ? "cluster" : "nodes")", hint: "see kingbus-ctl apply --help")
+        }
+        // The names that init gives these files.
+        let folder = self.folder
+        func beside(_ name: String) -> String? { Glibc.access(folder + name, F_OK) == 0 ? folder + name : nil }
+        access.tokenFile = access.tokenFile ?? beside("token")
+        access.authority = access.authority ?? beside("ca.pem")
+        access.replicaPasswordFile = users?.first { $0.name == ClusterAccess.replicaUser }?.passwordFile
+    }
+
+    private mutating func read(_ root: YAMLNode) throws(Problem) {
+        let keys = [
+            "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "password-file", "servers",
+            "failover",
+            "archive", "users",
+        ]
+        for (key, node) in try root.settings(keys) {
+            switch key {
+            case "cluster": name = try node.parsed(key, "a name with \(ClusterSettings.nameRule)") { ClusterSettings.isName($0) ? $0 : nil }
+            case "nodes":
+                access.endpoints = try node.items(key).map { (item) throws(Problem) in
+                    try item.parsed(key, "HOST, HOST:PORT or a URL", Self.endpoint)
+                }
+            case "token-file": access.tokenFile = try path(node, key)
+            case "tls-ca": access.authority = try path(node, key)
+            case "password-file": access.passwordFile = try path(node, key)
+            case "retain-bytes": retention.retainBytes = try node.limit(key, Self.size)
+            case "retain-age": retention.retainAge = try node.limit(key, Self.age)
+            case "segment-size": retention.segmentSize = try node.parsed(key, Self.size.wanted, Self.size.parse)
+            case "servers": servers = try readServers(node)
+            case "failover": try readFailover(node)
+            case "archive": try readArchive(node)
+            default: users = try readUsers(node)
+            }
+        }
+    }
+
+    // A number without a unit would keep almost nothing of the log.
+    private static let size: YAMLNode.Kind<ByteAmount> = (
+        "a size of at least 1MiB, as 400GiB",
+        { QuantityText.bytes($0).flatMap { $0 < ByteAmount.smallestLikely ? nil : ByteAmount(count: $0) } }
+    )
+    private static let age: YAMLNode.Kind<AgeAmount> = ("a time, as 30s, 12h or 7d", { QuantityText.seconds($0).map(AgeAmount.init) })
+
+    private static func endpoint(_ text: String) -> String? {
+        if text.contains("://") { return (try? AdminClient.endpoints(parsing: text))?.first }
+        return HostPort(parsing: text, defaultPort: defaultAdminPort).flatMap { try? AdminClient.endpoints(parsing: "https://\($0)").first }
+    }
+
+    private func path(_ node: YAMLNode, _ key: String) throws(Problem) -> String {
+        let path = try node.parsed(key, "the name of a file") { $0 }
+        if path.hasPrefix("~/") { return (Environment()["HOME"] ?? "") + path.dropFirst() }
+        return path.hasPrefix("/") ? path : folder + path
+    }
+
+    private func readServers(_ node: YAMLNode) throws(Problem) -> [(addition: ServerAddition, passwordFile: String?)] {
+        var servers: [(addition: ServerAddition, passwordFile: String?)] = []
+        for (name, node) in try node.named("servers", example: "db1: mysql://kingbus@db1") {
+            guard RegisteredServer.isName(name), name.first != "." else {
+                throw Problem(node.line, "a server's name must have \(RegisteredServer.nameRule)")
+            }
+            var (addition, file) = (ServerAddition(name: name, url: "", priority: RegisteredServer.defaultPriority), String?.none)
+            addition.zone = ""
+            for (key, node) in try node.settings(["url", "priority", "zone", "password-file"], short: "url") {
+                switch key {
+                case "url":
+                    let url = try node.parsed(key, "a URL like mysql://kingbus@db1:3306") {
+                        (try? MySQLURL(parsing: $0)).flatMap { $0.user.isEmpty ? nil : $0 }
+                    }
+                    guard url.password == nil else { throw Problem(node.line, "a password must not be in this file; name a password-file") }
+                    addition.url = url.withoutPassword
+                case "priority": addition.priority = WholeNumber(try node.parsed(key, "a whole number") { UInt64($0) })
+                case "zone":
+                    addition.zone = try node.parsed(key, "a name with \(RegisteredServer.nameRule)") {
+                        RegisteredServer.isName($0) ? $0 : nil
+                    }
+                default: file = try path(node, key)
+                }
+            }
+            guard !addition.url.isEmpty else { throw Problem(node.line, "\(name) has no url") }
+            if let same = servers.first(where: { $0.addition.url == addition.url }) {
+                throw Problem(node.line, "\(name) has the URL of \(same.addition.name)")
+            }
+            servers.append((addition, file))
+        }
+        return servers
+    }
+
+    private mutating func readFailover(_ node: YAMLNode) throws(Problem) {
+        let keys = ["mode", "detect-after", "stuck-after", "max-per-hour", "enable-events", "cross-zones"]
+        for (key, node) in try node.settings(keys, short: "mode") {
+            switch key {
+            case "mode": isAutomatic = try node.parsed("failover", "auto or manual") { ["auto": true, "manual": false][$0] }
+            case "detect-after": policy.detectAfter = try node.parsed(key, Self.age.wanted, Self.age.parse)
+            case "stuck-after": policy.stuckAfter = try node.limit(key, Self.age)
+            case "max-per-hour": policy.maxPerHour = WholeNumber(try node.parsed(key, "a whole number") { UInt64($0) })
+            case "enable-events": policy.enableEvents = try node.flag(key)
+            default: policy.crossZones = try node.flag(key)
+            }
+            _ = try policy.applied(to: FailoverPolicy()) { (value, _, range, unit) throws(Problem) in
+                guard range.contains(value) else {
+                    throw Problem(node.line, "\(key) must be from \(range.lowerBound) to \(range.upperBound)\(unit)")
+                }
+                return value
+            }
+        }
+    }
+
+    /// The keys are the options of `archive set`.
+    private mutating func readArchive(_ node: YAMLNode) throws(Problem) {
+        let keys = ["url", "key-file", "credentials-file", "interval", "retain-bytes", "retain-age", "when-full", "check-rate", "insecure"]
+        var arguments: [String] = []
+        for (key, node) in try node.settings(keys, short: "url") {
+            switch key {
+            case "url": arguments.append(try node.parsed(key, "s3://BUCKET/PREFIX or file:///FOLDER") { $0.contains("://") ? $0 : nil })
+            case "insecure": if try node.flag(key) { arguments.append("--insecure") }
+            case "key-file", "credentials-file": arguments.append("--\(key)=\(try path(node, key))")
+            case "retain-bytes" where try node.limit(key, Self.size).amount == nil: arguments.append("--\(key)=none")
+            default: arguments.append("--\(key)=\(try node.parsed(key, "a value") { $0 })")
+            }
+            do { archive = try parseArchive(arguments) } catch {
+                throw Problem(node.line, error.message.replacing("--", with: ""))
+            }
+        }
+        guard archive?.url != nil else { throw Problem(node.line, "the archive has no url") }
+    }
+
+    private func readUsers(_ node: YAMLNode) throws(Problem) -> [User] {
+        try node.named("users", example: "cdc: {password-file: cdc.password}").map { (name, node) throws(Problem) in
+            var user = User(name: name)
+            for (key, node) in try node.settings(["password-file", "definitions"]) {
+                if key == "definitions" { user.definitions = try node.flag(key) } else { user.passwordFile = try path(node, key) }
+            }
+            return user
+        }
+    }
+}
+
+/// Reads values, with errors that say what is wanted.
+extension YAMLNode {
+    fileprivate typealias Kind<Value> = (wanted: String, parse: @Sendable (String) -> Value?)
+
+    fileprivate func named(_ key: String, example: String) throws(Problem) -> [(String, YAMLNode)] {
+        if case .mapping(let entries) = content { return entries.map { ($0.key, $0.value) } }
+        guard content == .text("") else { throw Problem(line, "\(key) must have lines like \(example)") }
+        return []
+    }
+
+    /// - Parameter short: the key whose value may stand in place of the mapping.
+    fileprivate func settings(_ keys: [String], short: String? = nil) throws(Problem) -> [(String, YAMLNode)] {
+        if let short, case .text = content { return [(short, self)] }
+        let entries = try named("this", example: "\(keys[0]): …")
+        for (key, node) in entries where !keys.contains(key) {
+            let name = key.wholeMatch(of: /[\w-]{1,40}/) == nil ? "the key" : key
+            throw Problem(
+                node.line,
+                "\(name) is not a setting here\(Similarity.question(key.lowercased(), among: keys)); known are \(keys.joined(separator: ", "))"
+            )
+        }
+        return entries
+    }
+
+    /// A list, or values with commas between them.
+    fileprivate func items(_ key: String) throws(Problem) -> [YAMLNode] {
+        if case .list(let items) = content { return items }
+        return try parsed(key, "a list, as [kb1, kb2, kb3]") {
+            $0.split { $0 == "," || $0 == " " }.map { YAMLNode(.text(String($0)), line: line) }
+        }
+    }
+
+    fileprivate func parsed<Value>(_ key: String, _ wanted: String, _ parse: (String) -> Value?) throws(Problem) -> Value {
+        guard case .text(let text) = content, !text.isEmpty, let value = parse(text) else {
+            throw Problem(line, "\(key) must be \(wanted)")
+        }
+        return value
+    }
+
+    fileprivate func limit<Amount>(_ key: String, _ kind: Kind<Amount>) throws(Problem) -> Limit<Amount> {
+        try parsed(key, "\(kind.wanted), or none") { ["none", "never"].contains($0) ? .unlimited : kind.parse($0).map(Limit.at) }
+    }
+
+    fileprivate func flag(_ key: String) throws(Problem) -> Bool {
+        try parsed(key, "true or false") {
+            ["true": true, "yes": true, "on": true, "false": false, "no": false, "off": false][$0.lowercased()]
+        }
+    }
+}

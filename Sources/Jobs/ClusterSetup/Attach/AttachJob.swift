@@ -1,0 +1,202 @@
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+
+/// `attach`: checks that a server can replicate from the nodes, and prints or runs the statements for that.
+package struct AttachJob {
+    private static let pollInterval = Duration.milliseconds(200)
+    /// How long to wait until the cluster has received the transactions that the server received earlier from the primary.
+    private static let arrivalTime = Duration.seconds(5)
+    private static let startTime = Duration.seconds(30)
+    /// If the server replicates for this time without an error, the command succeeds, even if the server is still far behind.
+    private static let trialTime = Duration.seconds(5)
+
+    /// The result as `--output json` prints it.
+    private struct JSONResult: Encodable {
+        var server: String
+        /// With … for the password.
+        var statements: [String]
+        var replicating: Bool
+        /// The node that it reads from; nil if it was not attached.
+        @Nullable var source: String?
+    }
+
+    /// The user that the server logs in as at the nodes.
+    let user: String
+    /// Whether the statements are run.
+    let isRun: Bool
+    let dialogue: Dialogue
+    /// Returns the password of ``user``, and may ask for it.
+    let readPassword: () throws(ToolError) -> String
+
+    package init(user: String, isRun: Bool, dialogue: Dialogue, readPassword: @escaping () throws(ToolError) -> String) {
+        self.user = user
+        self.isRun = isRun
+        self.dialogue = dialogue
+        self.readPassword = readPassword
+    }
+
+    package func run(on mysql: MySQLConnection, _ client: AdminClient) async throws(ToolError) {
+        let attachment = try await attachment(of: mysql, client)
+        try attachment.check()
+        guard let address = HostPort(parsing: mysql.endpoint), !attachment.nodes.isEmpty else {
+            throw ToolError(.failure, "no node's MySQL port is known")
+        }
+        for warning in attachment.warnings(host: address) {
+            dialogue.warn(warning)
+        }
+        try await checkLoss(attachment, client)
+        let source = isRun ? try await attach(attachment, mysql) : nil
+        let statements = attachment.statements(user: user, password: nil)
+        let result = JSONResult(
+            server: mysql.endpoint, statements: statements, replicating: source != nil, source: source.map { "\($0)" })
+        let text =
+            source.map { "\(mysql.endpoint) replicates from the cluster, now from \($0)\n" }
+            ?? (isRun
+                ? "\(mysql.endpoint) has the settings for replication from the cluster\n" : statements.map { $0 + ";\n" }.joined())
+        try dialogue.print(result: result) { text }
+    }
+
+    /// MySQL ignores events with its own `server_id`. If the server was restored from an old copy, it would never get back the transactions
+    /// that it or its predecessor committed after the copy, and there would be no error.
+    private func checkLoss(_ attachment: Attachment, _ client: AdminClient) async throws(ToolError) {
+        guard !attachment.getsOnlySettings else { return }
+        let (facts, own) = (attachment.replica.facts, try attachment.lost())
+        let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
+        let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ToolError) in
+            do throws(ToolError) { return try await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction } catch {
+                // Nodes before 0.5.0 cannot search their log.
+                guard ["gtid_purged", "gtid_unknown", "not_found"].contains(error.apiCode) else { throw error }
+                return nil
+            }
+        }
+        guard !own.isEmpty || !skipped.isEmpty else { return }
+        let reason =
+            own.isEmpty
+            ? "the server lacks transactions that carry its server_id \(facts.serverID), and would skip them: \(skipped)"
+            : "the server lacks transactions that it committed itself, and ignores them if it still has the same server_id: \(own)"
+        let hint =
+            "copy the data again from another replica, as kingbus-ctl servers add --clone does; or change server_id before the server "
+            + "replicates, and run the statements by hand"
+        guard !isRun else { throw ToolError(.failure, reason, hint: hint) }
+        dialogue.warn("\(reason); \(hint)")
+    }
+
+    /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the
+    /// cluster.
+    private func attachment(of mysql: MySQLConnection, _ client: AdminClient) async throws(ToolError) -> Attachment {
+        let replica: ReplicaServer
+        do throws(ClientError) { replica = try ReplicaServer(of: mysql) } catch { throw ToolError(server: error) }
+        let deadline = ContinuousClock.now + Self.arrivalTime
+        while true {
+            var attachment = Attachment(replica: replica, status: try await client.get("/v1/status").decoded())
+            if attachment.status.hasServers {
+                let answer = try await client.get("/v1/servers").decoded(ServersAnswer.self)
+                attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
+                attachment.primary = answer.primary.server
+            }
+            let unknown = try attachment.unknown()
+            if attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn || .now >= deadline { return attachment }
+            // If the task is cancelled, the next request reports it.
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    // MARK: - Running the statements
+
+    /// - Returns: the node that the server reads from; nil if it only gets the settings.
+    private func attach(_ attachment: Attachment, _ mysql: MySQLConnection) async throws(ToolError) -> HostPort? {
+        let password = try readPassword()
+        if let zone = try tryLogin(at: attachment.nodes, password)?.upstreamSystemTimeZone(),
+            let own = (try? mysql.query("SELECT @@GLOBAL.system_time_zone"))?.text(row: 0, column: 0), !SystemTimeZone.mayBeSame(own, zone)
+        {
+            dialogue.warn(
+                "the machine of \(mysql.endpoint) is in the time zone \(own), and the primary's in \(zone); with time_zone=SYSTEM on the"
+                    + " primary, a statement such as ALTER TABLE can give other values there; start its mysqld with the primary's zone in TZ"
+            )
+        }
+        for statement in attachment.statements(user: user, password: password) {
+            do throws(ClientError) { try mysql.query(statement) } catch {
+                throw ToolError(.failure, error.failure(of: statement) + resume(attachment, mysql), hint: error.hint)
+            }
+        }
+        return attachment.getsOnlySettings ? nil : try await waitUntilReplicating(mysql, attachment)
+    }
+
+    /// Starts the replication again that ran before the statements.
+    ///
+    /// - Returns: the end of the error message, which says whether it runs.
+    private func resume(_ attachment: Attachment, _ mysql: MySQLConnection) -> String {
+        guard let statement = attachment.resumption else { return "" }
+        return (try? mysql.query(statement)) == nil ? "; its replication may be stopped: run \(statement) there" : "; it replicates again"
+    }
+
+    /// Checks the password before the server's replication is stopped. Nodes that cannot be reached from here are left out.
+    ///
+    /// - Returns: the connection to a node; nil if there is none.
+    private func tryLogin(at nodes: [HostPort], _ password: String) throws(ToolError) -> MySQLConnection? {
+        for node in nodes {
+            guard var url = try? MySQLURL(parsing: "mysql://\(node)") else { continue }
+            url.user = user
+            var options = MySQLConnection.Options()
+            options.connectTimeoutMilliseconds = 3000
+            do throws(ClientError) {
+                return try MySQLConnection(to: url, password: SecretBytes(Array(password.utf8)), options: options)
+            } catch {
+                guard case .refused(.accessDenied) = error.code else { continue }
+                // The server may have a certificate, but this command has none.
+                if error.reason.contains(ServerHandshake.missingCertificateReason) {
+                    dialogue.warn(
+                        "the password of '\(user)' is not checked first, because \(node) requires a client certificate;"
+                            + " the server needs SOURCE_SSL_CERT and SOURCE_SSL_KEY")
+                    return nil
+                }
+                throw ToolError(
+                    .notPermitted, "\(node): the node refuses the login of '\(user)'",
+                    hint: "give the cluster's user with --replica-user, and its password with --replica-password-file")
+            }
+        }
+        return nil
+    }
+
+    /// Waits until the server has applied what the cluster has. The first transactions show whether the server's data fit them.
+    private func waitUntilReplicating(_ mysql: MySQLConnection, _ attachment: Attachment) async throws(ToolError) -> HostPort {
+        var facts = attachment.replica.facts
+        let wanted = try attachment.executed
+        let deadline = ContinuousClock.now + Self.startTime
+        var replicatingSince: ContinuousClock.Instant?
+        while true {
+            do throws(ClientError) { try facts.refresh(over: mysql) } catch { throw ToolError(server: error) }
+            guard let state = facts.channel else { throw ToolError(.failure, "\(mysql.endpoint): the server does not replicate") }
+            // One successful check is not enough: the node may still refuse to send the transactions that the server requests.
+            if let since = replicatingSince, state.isConnected, state.isApplying,
+                wanted.isSubset(of: facts.executed) || .now >= since + Self.trialTime
+            {
+                return state.source
+            }
+            replicatingSince = state.isConnected && state.isApplying ? replicatingSince ?? .now : nil
+            if !state.applierError.isEmpty, !state.isApplying {
+                throw ToolError(
+                    .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerFailure(on: "")?.message ?? state.applierError)",
+                    hint: attachment.replica.hintForStoppedApplier)
+            }
+            if state.receiverErrorCode == .accessDenied {
+                throw ToolError(.notPermitted, "\(mysql.endpoint) is refused: \(state.receiverError)")
+            }
+            if state.receiverErrorCode == .secureTransportRequired {
+                throw ToolError(
+                    .notPermitted, "\(mysql.endpoint) is refused, because the nodes require TLS",
+                    hint: "run this command again, which then switches TLS on there")
+            }
+            guard .now < deadline else {
+                throw ToolError(
+                    .timedOut,
+                    "\(mysql.endpoint) does not replicate yet: \(state.receiverError.isEmpty ? "it is still connecting" : state.receiverError)",
+                    hint: "it keeps trying; SHOW REPLICA STATUS shows the state")
+            }
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+}

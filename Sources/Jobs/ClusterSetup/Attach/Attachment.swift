@@ -1,0 +1,208 @@
+import ClusterAPI
+import Common
+import MySQLClient
+import MySQLWire
+
+/// How a server is attached to the nodes of a cluster, if the cluster can serve it.
+struct Attachment {
+    let replica: ReplicaServer
+    let status: StatusAnswer
+    /// The server among the registered ones; nil if it is not one of them.
+    var registered: ServerStatus?
+    /// The name of the present primary among them; nil if there is none.
+    var primary: String?
+
+    /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
+    var isPrimary: Bool { registered != nil && registered?.name == primary }
+
+    /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one without working settings for that.
+    var getsOnlySettings: Bool {
+        let hasSettings = replica.facts.channel.map { !$0.isRefused || registered?.standing == .held } ?? false
+        return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
+    }
+
+    /// The cluster's transactions.
+    var executed: GTIDSet { get throws(ToolError) { try status.set(status.executedGTIDSet) } }
+
+    // MARK: - Can it be served?
+
+    /// Transactions of the replica that the cluster does not have. If the replica did not commit them itself, the cluster may still receive
+    /// them.
+    func unknown() throws(ToolError) -> (all: GTIDSet, isOwn: Bool) {
+        let unknown = replica.facts.executed.subtracting(try executed)
+        return (unknown, !own(of: unknown).isEmpty)
+    }
+
+    /// Transactions that the replica committed itself and no longer has. It would ignore them when they come back.
+    func lost() throws(ToolError) -> GTIDSet {
+        own(of: try executed.subtracting(replica.facts.executed))
+    }
+
+    /// The transactions that the replica committed itself.
+    private func own(of gtids: GTIDSet) -> GTIDSet { gtids.committed(at: replica.facts.serverUUID) }
+
+    /// Checks that the cluster has all transactions that the replica lacks, and that the replica has no others. If it is the primary, its
+    /// transactions do not matter.
+    func check() throws(ToolError) {
+        func refuse(_ reason: String, _ hint: String) -> ToolError {
+            ToolError(.failure, "the server cannot replicate from the cluster: \(reason)", hint: hint)
+        }
+        let gtidMode = replica.facts["gtid_mode"] ?? "OFF"
+        guard gtidMode == "ON" else {
+            throw refuse("it has gtid_mode=\(gtidMode)", "set gtid_mode=ON there; kingbus-ctl doctor prints the statements")
+        }
+        guard replica.facts.serverID != 0, replica.facts.serverID != status.serverID else {
+            throw refuse(
+                "the cluster has the same server_id, or it is 0: \(replica.facts.serverID)", replica.facts.newServerID.hint(at: nil))
+        }
+        // MySQL would report it only if the other server were the direct source.
+        if let other = namesake {
+            throw refuse(
+                "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips transactions with its own",
+                replica.facts.newServerID.hint(at: nil))
+        }
+        if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
+            let word = ReplicationWords(of: replica.facts.release).replica
+            throw refuse(
+                "it has the replication channel '\(channel)', and only the default channel can be attached",
+                "if the cluster is to replace that channel, remove it first: STOP \(word) FOR CHANNEL \(SQLText.quoted(channel));"
+                    + " RESET \(word) ALL FOR CHANNEL \(SQLText.quoted(channel))")
+        }
+        if let registered {
+            guard primary != nil else {
+                throw refuse("the primary is being replaced", "run the command again when kingbus-ctl primary shows one")
+            }
+            guard !getsOnlySettings else { return }
+            guard registered.standing == .member else {
+                throw refuse(
+                    "it was the primary, and Kingbus lets it replicate when that is safe",
+                    "kingbus-ctl servers list shows what that waits for")
+            }
+        }
+        guard !replica.replicas.contains(status.serverUUID ?? "") else {
+            throw refuse(
+                "the cluster reads from it",
+                "switch the cluster to another server first: kingbus-ctl upstream switch URL; if this one is to be a replica after a failover,"
+                    + " register it first: kingbus-ctl servers add NAME URL")
+        }
+        let unknown = try unknown().all
+        guard unknown.isEmpty || status.hasLeader else {
+            throw ToolError(
+                .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
+                hint: "run the command again when kingbus-ctl status shows a leader")
+        }
+        // It is not a replica of this cluster, so no advice may change its data or its history.
+        guard
+            own(of: unknown).isEmpty || replica.replicas.isEmpty || replica.facts.isReplicating
+                || replica.replicas.contains(status.upstream.serverUUID ?? "")
+        else { throw refuse(replica.otherPrimaryReason, "check the address, and the cluster") }
+        guard unknown.isEmpty else {
+            throw refuse("it has transactions that the cluster does not have: \(unknown)", try advice(for: unknown))
+        }
+        let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
+        guard purged.isEmpty else {
+            throw refuse("it lacks transactions that the cluster has purged: \(purged)", "copy newer data from another replica first")
+        }
+    }
+
+    /// Another server with the replica's `server_id`, in words; nil if none is known.
+    private var namesake: String? {
+        let upstream = status.upstream
+        if upstream.serverID == replica.facts.serverID, upstream.serverUUID != replica.facts.serverUUID { return "the upstream" }
+        // Tools have no server_uuid, and never become a primary.
+        let other = status.replicas.first {
+            $0.serverID == replica.facts.serverID && $0.serverUUID ?? replica.facts.serverUUID != replica.facts.serverUUID
+        }
+        return other.map { "the replica at \($0.address)" }
+    }
+
+    /// What a person can do about transactions of the replica that the cluster lacks.
+    private func advice(for unknown: GTIDSet) throws(ToolError) -> String {
+        let own = own(of: unknown)
+        guard !own.isEmpty, try isOnlyReplica else {
+            return "the cluster may be behind, or may not read from the primary; see kingbus-ctl status, and run the command again;"
+                + " only if the primary lacks them as well, copy the data again from another replica"
+        }
+        let advice =
+            "it committed \(own) itself; copy the data again from another replica; if these transactions only made accounts, drop those that"
+            + " the primary has as well, and remove the transactions from its history instead: "
+        // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
+        guard replica.facts.channel?.isApplying != true else {
+            let word = ReplicationWords(of: replica.facts.release).replica
+            return advice + "run STOP \(word) there, and then this command again, which prints the statements"
+        }
+        let reset = replica.facts.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
+        return advice + "\(reset); SET GLOBAL gtid_purged = '\(replica.facts.executed.subtracting(own))'"
+    }
+
+    /// Whether it is certain that the server is not a source of the cluster's transactions. Only then may a person be advised to remove those
+    /// that it committed itself. The transactions of other servers may always be on their way, if the upstream is a replica that is behind.
+    private var isOnlyReplica: Bool {
+        get throws(ToolError) {
+            let upstream = status.upstream
+            guard upstream.state == .running, upstream.lagBytes == 0, upstream.lagSeconds == 0, let source = upstream.serverUUID,
+                source != replica.facts.serverUUID, !replica.replicas.contains(source)
+            else { return false }
+            return own(of: try executed).isEmpty
+        }
+    }
+
+    // MARK: - Statements
+
+    /// The statement that lets the replica continue as before if one of ``statements(user:password:)`` fails; nil if nothing ran.
+    var resumption: String? {
+        guard !isPrimary, !replica.runningThreads.isEmpty else { return nil }
+        return "START \(ReplicationWords(of: replica.facts.release).replica) \(replica.runningThreads.joined(separator: ", "))"
+    }
+
+    var nodes: [HostPort] { status.mysqlPorts }
+
+    private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes) }
+
+    /// The statement that switches TLS on.
+    private var tlsStatement: String {
+        ReplicationWords(of: replica.facts.release).hasSource
+            ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1" : "CHANGE MASTER TO MASTER_SSL=1"
+    }
+
+    /// The statements that attach it, without semicolons.
+    ///
+    /// - Parameters:
+    ///   - user: the user that the replica logs in as at the nodes.
+    ///   - password: nil for text that people read.
+    func statements(user: String, password: String?) -> [String] {
+        guard !nodes.isEmpty else { return [] }
+        let word = ReplicationWords(of: replica.facts.release).replica
+        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
+        return stop + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
+    }
+
+    /// What a person should know before the statements are run.
+    ///
+    /// - Parameter host: the replica's address, as the person names it.
+    func warnings(host: HostPort) -> [String] {
+        var warnings: [String] = []
+        if isPrimary {
+            warnings.append("\(host) is the primary, so START REPLICA is left out; Kingbus runs it when another server is the primary")
+        }
+        let unknown = status.members.filter { $0.mysql == nil }.map(\.name)
+        if !unknown.isEmpty {
+            warnings.append("the MySQL port of \(unknown.joined(separator: ", ")) is not known; run this again once it is")
+        }
+        if !host.isLoopback, let local = nodes.first(where: { $0.isLoopback || $0.isWildcard }) {
+            warnings.append("only the machine of the node can reach \(local); set --mysql-advertise there")
+        }
+        if !ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1 {
+            warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
+        }
+        if !channel.mayPersist, let timeoutStatement = channel.timeoutStatement {
+            warnings.append(
+                "\(host) needs minutes to leave a node whose machine has failed; let an administrator run there: \(timeoutStatement)")
+        }
+        if let reason = channel.reasonAgainstTLS {
+            warnings.append(
+                "\(host) connects without TLS, because \(reason); nodes with --mysql-require-tls need this there: \(tlsStatement)")
+        }
+        return warnings + replica.findings.map { "\(host): \($0.problem). \($0.meaning)" }
+    }
+}

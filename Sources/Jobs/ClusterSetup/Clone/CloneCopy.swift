@@ -1,0 +1,209 @@
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+import Synchronization
+
+/// Runs `CLONE INSTANCE` at a server, and follows it through the server's restart.
+///
+/// The server itself shows how far the copy is, so a command that was killed finds its place again.
+package struct CloneCopy {
+    /// A user of the recipient. The copy replaces all accounts, so there are two: one for before, and one for after.
+    package struct Login: Sendable {
+        var url: MySQLURL
+        var password: SecretBytes?
+
+        package init(url: MySQLURL, password: SecretBytes?) {
+            self.url = url
+            self.password = password
+        }
+
+        func connect(waiting time: Duration = .seconds(60)) throws(ClientError) -> MySQLConnection {
+            var options = MySQLConnection.Options()
+            options.answerTimeoutMilliseconds = UInt64(time / .milliseconds(1))
+            (options.linkTimeoutMilliseconds, options.programName) = (60_000, "kingbus-ctl")
+            return try MySQLConnection(to: url, password: password, options: options)
+        }
+    }
+
+    enum State: Equatable {
+        /// No copy was begun for this command.
+        case none
+        /// With the bytes that are copied, and all bytes.
+        case copying(UInt64, of: UInt64)
+        case failed(String)
+        /// The server has started with the copy, and is not registered with it yet. It is untouched if it has committed nothing since.
+        case complete(isUntouched: Bool)
+    }
+
+    /// How long the server may need to start with the copy.
+    private static let restartTime = Duration.seconds(600)
+    /// MySQL's error for a copy that is complete, at a server that no supervisor starts again.
+    private static let noRestart = ErrorCode(rawValue: 3707)
+    /// It is saved before a copy begins, and the leader removes it afterwards. So it tells this copy from an earlier one.
+    private static let marker = "clone_valid_donor_list"
+
+    let logins: [Login]
+    let report: (String) -> Void
+
+    package init(logins: [Login], report: @escaping (String) -> Void) {
+        self.logins = logins
+        self.report = report
+    }
+
+    /// The first login that the server accepts.
+    func connect() throws(ClientError) -> (connection: MySQLConnection, login: Login) {
+        do throws(ClientError) { return (try logins[0].connect(), logins[0]) } catch {
+            guard case .refused = error.code, let other = logins.dropFirst().first, let connection = try? other.connect() else {
+                throw error
+            }
+            return (connection, other)
+        }
+    }
+
+    static func state(at connection: MySQLConnection) throws(ClientError) -> State {
+        let rows: ResultSet
+        do throws(ClientError) {
+            rows = try connection.query(
+                """
+                SELECT s.STATE, s.ERROR_MESSAGE, v.VARIABLE_SOURCE, (SELECT SUM(DATA) FROM performance_schema.clone_progress), \
+                (SELECT SUM(ESTIMATE) FROM performance_schema.clone_progress), s.GTID_EXECUTED, @@GLOBAL.gtid_executed \
+                FROM performance_schema.clone_status s, \
+                performance_schema.variables_info v JOIN performance_schema.persisted_variables p USING (VARIABLE_NAME) \
+                WHERE v.VARIABLE_NAME = '\(marker)' AND p.VARIABLE_VALUE LIKE '%\(ObservedServer.copyMarker)' \
+                AND s.BEGIN_TIME >= v.SET_TIME - INTERVAL 1 SECOND
+                """)
+        } catch {
+            // Without the plugin, there are no such tables.
+            guard case .server = error.code else { throw error }
+            return .none
+        }
+        guard !rows.rows.isEmpty else { return .none }
+        let values = (0..<7).map { rows.text(row: 0, column: $0) ?? "" }
+        if values[0] == "Failed" { return .failed(values[1]) }
+        if values[0] == "Completed", values[2] == "PERSISTED" {
+            return .complete(isUntouched: (try? GTIDSet(parsing: values[5])) == (try? GTIDSet(parsing: values[6])))
+        }
+        return .copying(UInt64(values[3]) ?? 0, of: UInt64(values[4]) ?? 0)
+    }
+
+    /// Replaces the data of the recipient. If MySQL refuses before it has deleted anything, the recipient is set back.
+    ///
+    /// - Parameters:
+    ///   - donor: its URL, and the password of its user.
+    ///   - plugins: those of the donor. MySQL requires them at the recipient.
+    func run(at recipient: CloneSubject, from donor: Login, plugins: [ServerPlugin]) async throws(ToolError) {
+        let (facts, address) = (recipient.facts, HostPort(host: donor.url.host, port: donor.url.port))
+        let missing = plugins.filter { plugin in !recipient.plugins.contains { $0.name == plugin.name } }
+        let (connection, login): (MySQLConnection, Login)
+        do throws(ClientError) { (connection, login) = try connect() } catch { throw ToolError(server: error) }
+        // The copy brings the donor's channel. It must not start before the leader has checked the server, and no client may write there.
+        var statements = facts.isReplicating ? ["STOP REPLICA"] : []
+        // It would refuse plugins, and the deletion of its tables. `read_only` stays on.
+        if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = OFF") }
+        // A server cannot have the old and the new plugin for semi-synchronous replication together.
+        let rivals = recipient.plugins.filter { plugin in
+            missing.contains { ReplicationWords.oldName(of: $0.name) == ReplicationWords.oldName(of: plugin.name) }
+        }
+        statements += rivals.map { "UNINSTALL PLUGIN \($0.name)" } + missing.map(\.installation) + Requirement.readOnlyStart
+        statements += [
+            "SET PERSIST_ONLY skip_replica_start = ON",
+            "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address),\(ObservedServer.copyMarker)"))",
+        ]
+        let password = donor.password?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
+        let clone =
+            "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
+            + SQLText.quoted(password) + (donor.url.sslMode == .preferred || donor.url.sslMode == .disabled ? "" : " REQUIRE SSL")
+        do throws(ClientError) {
+            try connection.use(.standard)
+            for statement in statements { try connection.query(statement) }
+        } catch { throw failure(error.reason, of: recipient) }
+        let end = Ending()
+        WorkerThread {
+            do throws(ClientError) {
+                let session = try login.connect(waiting: .seconds(30 * 86_400))
+                try session.use(.standard)
+                try session.query(clone)
+                end.result.withLock { $0 = .some(nil) }
+            } catch { end.result.withLock { $0 = error } }
+        }.detach()
+        var reportAt = ContinuousClock.now + .seconds(2)
+        while true {
+            try? await Task.sleep(for: .milliseconds(200))
+            guard let error = end.result.withLock({ $0 }) else {
+                if .now > reportAt, let state = try? Self.state(at: connection) { reportAt = report(state) }
+                continue
+            }
+            if error?.code == .server(Self.noRestart) {
+                report("the copy is complete, and nothing starts MySQL again at \(connection.endpoint); start it now")
+            } else if let error, error.code != .closed, error.code != .unreachable, error.code != .silent {
+                throw failure(error.failure(of: clone), of: recipient)
+            }
+            return try await wait()
+        }
+    }
+
+    private final class Ending: Sendable {
+        /// Set when the statement has ended.
+        let result = Mutex<ClientError??>(nil)
+    }
+
+    /// - Returns: when to report again.
+    private func report(_ state: State) -> ContinuousClock.Instant {
+        if case .copying(let done, let all) = state, all > 0 { report("\(Wording.bytes(done)) of \(Wording.bytes(all)) are copied") }
+        return .now + .seconds(10)
+    }
+
+    /// Waits until the server runs with the copy.
+    func wait() async throws(ToolError) {
+        var (end, reportAt) = (ContinuousClock.now + Self.restartTime, ContinuousClock.now + .seconds(10))
+        var reason = "it does not answer"
+        while .now < end {
+            do throws(ClientError) {
+                switch try Self.state(at: try connect().connection) {
+                case .complete: return
+                case .failed(let message): throw ClientError(.unsupported, at: "", message)
+                case .none: throw ClientError(.unsupported, at: "", "it has restarted without the copy")
+                case let state:
+                    end = .now + Self.restartTime
+                    if .now > reportAt { reportAt = report(state) }
+                }
+            } catch {
+                guard error.code != .unsupported else {
+                    throw ToolError(.failure, "the copy has failed: \(error.reason)", hint: "correct that, and run the command again")
+                }
+                reason = error.reason
+            }
+            try? await Task.sleep(for: .milliseconds(500))
+        }
+        throw ToolError(.timedOut, "the server has not started with the copy: \(reason)", hint: "start it, and run the command again")
+    }
+
+    /// Sets the recipient back if it still has its data, and returns the error.
+    private func failure(_ reason: String, of recipient: CloneSubject) -> ToolError {
+        let facts = recipient.facts
+        let hint = "correct that, and run the command again"
+        guard let connection = try? connect().connection, let now = try? CloneSubject(of: connection),
+            (try? connection.query(
+                "SELECT 1 FROM performance_schema.clone_progress WHERE STAGE = 'DROP DATA' AND STATE <> 'Not Started' AND "
+                    + "BEGIN_TIME > (SELECT SET_TIME FROM performance_schema.variables_info WHERE VARIABLE_NAME = '\(Self.marker)')"))?.rows
+                .isEmpty != false,
+            now.databases == recipient.databases
+        else { return ToolError(.failure, "the copy has failed, and the server's data may be deleted: \(reason)", hint: hint) }
+        let saved = [Self.marker, "skip_replica_start", "read_only", "super_read_only"].map { name in
+            facts.persisted?[name].map { "SET PERSIST_ONLY \(name) = \(name == Self.marker ? SQLText.quoted($0) : $0)" }
+                ?? "RESET PERSIST IF EXISTS \(name)"
+        }
+        var statements = saved + now.plugins.filter { !recipient.plugins.contains($0) }.map { "UNINSTALL PLUGIN \($0.name)" }
+        statements += recipient.plugins.filter { !now.plugins.contains($0) }.map(\.installation)
+        if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = ON") }
+        if facts.isReplicating { statements.append("START REPLICA") }
+        for statement in statements { _ = try? connection.query(statement) }
+        return ToolError(
+            .failure, "the copy has failed, and the server has its data: \(reason)", hint: hint, apiCode: Self.unchangedReason)
+    }
+
+    /// The code of an error after which the recipient is as it was.
+    static let unchangedReason = "not_copied"
+}

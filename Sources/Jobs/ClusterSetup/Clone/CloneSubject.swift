@@ -1,0 +1,172 @@
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+import NodeBase
+
+/// A server that is to give or to get a copy of the data, as it reports itself.
+///
+/// `CLONE INSTANCE` asks nothing before it deletes the data. So the checks here are the only ones.
+struct CloneSubject {
+    private static let systemDatabases = ["mysql", "sys", "performance_schema", "information_schema"]
+
+    var replica: ReplicaServer
+    var plugins: [ServerPlugin] = []
+    /// Without the server's own ones.
+    var databases: [String] = []
+    /// The other clients that use a database or read the binlog, as `user@host`.
+    var clients: [String] = []
+
+    var facts: ObservedServer { replica.facts }
+
+    // MARK: - The recipient
+
+    /// Why this server must not be overwritten, whatever the donor is; nil if it may.
+    ///
+    /// - Parameters:
+    ///   - name: the name that it is to have.
+    ///   - address: `host:port`, as in its URL.
+    func refusal(asRecipient name: String, at address: String, _ servers: ServersAnswer, _ status: StatusAnswer) -> ToolError? {
+        func refuse(_ code: String, _ reason: String, _ hint: String) -> ToolError {
+            ToolError(.failure, "\(address) gets no copy: \(reason)", hint: hint, apiCode: code)
+        }
+        let (same, named) = (servers.servers.first { $0.serverUUID == facts.serverUUID }, servers.servers.first { $0.name == name })
+        guard let primary = servers.primary.server, servers.primary.step == .open else {
+            return refuse("no_primary", "no server is the primary", "register the primary first, or wait until it has been replaced")
+        }
+        if name == primary || same?.name == primary {
+            return refuse("is_primary", "\(primary) is the primary", "make another server the primary first: kingbus-ctl failover")
+        }
+        if let other = servers.servers.first(where: { $0.name != name && ($0.serverUUID == facts.serverUUID || $0.address == address) }) {
+            return refuse("server_exists", "it is registered as \(other.name)", "use that name")
+        }
+        if let named, same == nil, named.address != address, !named.reachedBy.isEmpty {
+            return refuse("server_exists", "\(name) is another server, which answers at \(named.address)", "choose another name")
+        }
+        if let use = otherUse(among: servers.servers.map(\.serverUUID) + [status.serverUUID ?? ""], isRegistered: same != nil, status) {
+            return refuse("in_use", use, "check the address; if the server is no longer needed there, end that first")
+        }
+        // Its clients may connect only now and then.
+        if !facts.isReadOnly, !databases.isEmpty, case let own = surplus(status), !own.isEmpty {
+            return refuse(
+                "in_use", "it accepts writes, and has transactions that the cluster does not have: \(own.brief)",
+                "check the address; if nobody needs its data, run there: SET GLOBAL read_only = ON")
+        }
+        let others = status.replicas.filter { $0.serverUUID != nil && $0.serverUUID != facts.serverUUID }.map(\.serverID)
+        if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {
+            return refuse("server_settings", "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
+        }
+        if let delay = facts.channel?.delaySeconds, delay > 0 {
+            return refuse(
+                "server_settings", "the copy would remove its delay of \(delay) s",
+                "stop its replication, and set SOURCE_DELAY=0 there; set the delay again after the copy")
+        }
+        let privileges = [
+            "CLONE_ADMIN", "SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "REPLICATION_SLAVE_ADMIN", "PROCESS", "SELECT",
+        ]
+        if let grants = facts.grants, case let missing = privileges.filter({ !grants.has($0) }), !missing.isEmpty {
+            return refuse(
+                "access_denied", "\(grants.account) lacks \(missing.joined(separator: ", "))", "name an administrator with --login")
+        }
+        return nil
+    }
+
+    /// The transactions that it has committed itself, and that the cluster does not have.
+    func surplus(_ status: StatusAnswer) -> GTIDSet {
+        facts.executed.committed(at: facts.serverUUID).subtracting((try? status.set(status.executedGTIDSet)) ?? GTIDSet())
+    }
+
+    /// How another replica set uses the server, as a clause; nil if none is seen to.
+    private func otherUse(among own: [String], isRegistered: Bool, _ status: StatusAnswer) -> String? {
+        if facts.isGroupMember { return "it is a member of Group Replication" }
+        if case let readers = replica.replicas.subtracting([status.serverUUID ?? ""]), !readers.isEmpty {
+            return "\(Wording.count(UInt64(readers.count), "replica reads", "replicas read")) from it"
+        }
+        if let channel = facts.channels.first(where: {
+            !$0.name.isEmpty || !isRegistered && !$0.sourceUUID.isEmpty && !own.contains($0.sourceUUID)
+        }) {
+            return "it has \(channel.source) as its source, which is not a server of this cluster"
+        }
+        return isRegistered && facts.isReadOnly || clients.isEmpty ? nil : "clients use it: \(Wording.list(Set(clients)))"
+    }
+
+    /// Why the server could not be registered with a copy; nil if it could. The copy brings the accounts, the plugins and the channel.
+    func settingsRefusal(isCandidate: Bool) -> ToolError? {
+        let replaced = ["privileges", "semi-sync", "SOURCE_DELAY", "SOURCE_AUTO_POSITION", "IGNORE_SERVER_IDS"]
+        var obstacles = facts.findings(for: isCandidate ? .primary : .registered, .obstacle).filter { !replaced.contains($0.name) }
+        if isCandidate {
+            obstacles += replica.waitingFilters.sorted { $0.key < $1.key }.map {
+                Finding($0.key, is: $0.value, Remedy(option: .remove($0.key)))
+            }
+        }
+        for index in obstacles.indices { obstacles[index].remedy.needsCopy = false }
+        guard !obstacles.isEmpty else { return nil }
+        return ToolError(
+            .failure, "the server gets no copy, because it could not be registered: \(obstacles.problems)", hint: obstacles.hint(at: nil),
+            apiCode: "server_settings")
+    }
+
+    // MARK: - The donor
+
+    /// Whether MySQL copies between two releases. Before 8.0.37, even the patch level must be equal.
+    static func canCopy(between one: ServerVersion, _ other: ServerVersion) -> Bool {
+        (one.major, one.minor) == (other.major, other.minor) && (one.patch == other.patch || min(one, other) >= ServerVersion(8, 0, 37))
+    }
+
+    /// The server to copy from: a sound replica, or else the primary; nil if none has a release that fits.
+    static func donor(for name: String, release: ServerVersion, _ servers: ServersAnswer) -> ServerStatus? {
+        let fitting = servers.servers.filter { server in
+            server.name != name && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
+        }
+        // A candidate has no filter, no hole and no transactions of its own.
+        let replicas = fitting.filter { $0.role == .replica && $0.isCandidate == true && $0.lagSeconds ?? .max <= 10 }
+        // The next primary comes last, because a failover would end the copy.
+        return replicas.first { $0.name != servers.next } ?? replicas.first ?? fitting.first { $0.role == .primary }
+    }
+
+    /// Why this server cannot give a complete copy; nil if it can.
+    func refusal(asDonor name: String, over connection: MySQLConnection) throws(ClientError) -> ToolError? {
+        if let grants = facts.grants, let grant = grants.statement(for: ["BACKUP_ADMIN"]) ?? grants.statementToSeeAllTables {
+            return ToolError(
+                .notPermitted, "\(name) cannot give a copy: its user lacks a privilege", hint: "run on the primary: \(grant)",
+                apiCode: "access_denied")
+        }
+        let rows = try connection.query(
+            "SELECT table_schema, table_name, engine FROM information_schema.tables WHERE table_type = 'BASE TABLE' "
+                + "AND engine NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED') "
+                + "AND table_schema NOT IN (\(Self.systemDatabases.map(SQLText.quoted).joined(separator: ", ")))")
+        var lost: [String] = []
+        for row in rows.rows.indices {
+            let parts = (0..<3).map { rows.text(row: row, column: $0) ?? "" }
+            let query = "SELECT 1 FROM \(SQLText.identifier(parts[0])).\(SQLText.identifier(parts[1])) LIMIT 1"
+            if try !connection.query(query).rows.isEmpty { lost.append("\(parts[0]).\(parts[1]) (\(parts[2]))") }
+        }
+        guard !lost.isEmpty else { return nil }
+        return ToolError(
+            .failure, "\(name) cannot give a copy, because these tables would arrive empty: \(Wording.list(lost))",
+            hint: "change them with ALTER TABLE … ENGINE=InnoDB on the primary, or load a backup instead", apiCode: "not_innodb")
+    }
+}
+
+extension CloneSubject {
+    /// Asks the server. Nothing is changed there.
+    init(of connection: MySQLConnection) throws(ClientError) {
+        let facts = try ObservedServer(of: connection)
+        guard !facts.release.isMariaDB, facts.release >= ServerVersion(8, 0, 26), !facts.serverUUID.isEmpty else {
+            throw ClientError(.unsupported, at: connection.endpoint, "it is not a server with MySQL 8.0.26 or newer")
+        }
+        replica = try ReplicaServer(facts, over: connection)
+        plugins = try ServerPlugin.active(at: connection)
+        let names = try connection.query("SHOW DATABASES")
+        databases = names.rows.indices.compactMap { names.text(row: $0, column: 0) }.filter { !Self.systemDatabases.contains($0) }
+        let sessions = try connection.query("SHOW PROCESSLIST")
+        for row in sessions.rows.indices {
+            func text(_ column: String) -> String { sessions.text(row: row, column: column) ?? "" }
+            guard text("User") != "system user", databases.contains(text("db")) || text("Command").hasPrefix("Binlog Dump") else {
+                continue
+            }
+            clients.append("\(text("User"))@\(text("Host").split(separator: ":").first ?? "")")
+        }
+    }
+}

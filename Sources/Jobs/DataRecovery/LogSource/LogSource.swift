@@ -1,0 +1,53 @@
+import Archive
+import ClusterAPI
+import Common
+
+/// The nodes from which a command reads: those of the cluster, or a private one that serves an archive.
+package struct LogSource: Sendable {
+    package typealias Login = (user: String, password: String)
+
+    /// Its `/v1/status` has the MySQL ports.
+    package let client: AdminClient
+    /// The user at the private node's MySQL port; nil for a cluster.
+    var login: Login?
+    /// The known holes in the private node's log. A dump fails at these and at any other.
+    var holes: [ArchiveHole] = []
+    /// Why the private node's log ends before the archive does. The node does not know that.
+    var lastHole: ArchiveError?
+
+    private static let holeHint = "put the object back from a copy, or choose a cut before the hole"
+
+    /// Refuses a replay that an archive cannot serve, because it has a hole. Call it before anything is changed.
+    ///
+    /// - Parameters:
+    ///   - held: the transactions that the server has.
+    ///   - cut: where the replay ends.
+    func checkReplay(after held: GTIDSet, to cut: LocateAnswer) throws(ToolError) {
+        try checkIsNotAtHole(cut)
+        let needed = (try? GTIDSet(parsing: cut.gtidSetBefore))?.subtracting(held) ?? GTIDSet()
+        guard let hole = holes.first(where: { $0.gtids?.intersection(needed).isEmpty == false }) else { return }
+        throw ToolError(
+            .damaged, "the archive has a hole\(hole.withGTIDs) between the backup and the cut: \(hole.cause)",
+            hint: Self.holeHint + ", or a backup after it")
+    }
+
+    /// The user at the nodes' MySQL ports.
+    ///
+    /// - Parameter cluster: is called unless the node is a private one. It may ask for a password.
+    func login(or cluster: () throws(ToolError) -> Login) throws(ToolError) -> Login {
+        if let login { login } else { try cluster() }
+    }
+
+    /// Refuses a cut that only seems to be at the end of the log.
+    package func checkIsNotAtHole(_ cut: LocateAnswer) throws(ToolError) {
+        guard cut.transaction == nil, let lastHole else { return }
+        let last = cut.previous.map { " after \($0.gtid) of \($0.time)" } ?? ""
+        throw ToolError(
+            .damaged, "the end of the log is not known, because the archive has a hole\(last): \(lastHole)", hint: Self.holeHint)
+    }
+}
+
+extension LogSource {
+    /// The nodes of a cluster.
+    package init(cluster client: AdminClient) { self.init(client: client) }
+}

@@ -1,0 +1,51 @@
+import Common
+import MySQLClient
+
+/// Why a restored server cannot apply a transaction.
+struct ApplierFailure {
+    /// Nil if the server does not name it.
+    let gtid: GTID?
+    /// MySQL's number of the error; 0 if it is not known.
+    let number: Int
+    let message: String
+
+    /// `XAER_NOTA`.
+    private static let unknownXID = 1397
+
+    /// Whether the transaction may be left out. Without its `XA COMMIT`, the rows of a committed transaction would be missing.
+    var maySkip: Bool { gtid != nil && number != Self.unknownXID }
+
+    /// The likely cause, and what to do about it.
+    func hint(for plan: PitrPlan) -> String {
+        let again = "; correct the cause and run the command again"
+        switch number {
+        case Self.unknownXID: return Self.earlierXAHint
+        case _ where !plan.skip.isEmpty: return "it may depend on a skipped transaction" + again
+        // An unknown database, table, routine, trigger or event.
+        case 1049, 1051, 1146, 1305, 1360, 1539:
+            return "the server lacks what the transaction changes; if the backup has only some databases, name them with --database"
+                + "; else it is not fully loaded, or was made without --routines and --events"
+        // An unknown account, role or grant.
+        case 1133, 1141, 1147, 1396, 1410, 3162, 3523:
+            return "the backup lacks the primary's accounts; name its databases with --database, which leaves out changes of accounts"
+        case 1298: return "the server lacks the tables of time zones; load them with mysql_tzinfo_to_sql and sql_log_bin = 0" + again
+        case 1205: return "a client or a prepared XA transaction holds locks on the server" + again
+        // A duplicate or missing row, or a table or column that exists.
+        case 1032, 1050, 1060, 1062:
+            return "the backup does not fit its GTIDs, or is not fully loaded; a dump must be made with \(PitrPlan.dumpCommand)" + again
+        default: return "correct the cause and run the command again"
+        }
+    }
+
+    /// What to do if the log ends an XA transaction that the server does not have.
+    static let earlierXAHint: String =
+        "the XA transaction was prepared while the backup was made, and a dump has no prepared transactions; restore another backup"
+}
+
+extension ApplierFailure {
+    /// Asks the server; nil if no worker of the recovery's channel has failed.
+    init?(on connection: MySQLConnection, _ dialect: PitrDialect) {
+        guard let found = connection.workerFailure(on: dialect.channel) else { return nil }
+        self.init(gtid: try? GTID(parsing: found.gtid), number: found.number, message: found.message)
+    }
+}

@@ -1,0 +1,155 @@
+import BinlogInput
+import BinlogReader
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+
+/// The MySQL ports from which a restored server may read. The command logs in there first, as the server will.
+struct PitrNodes {
+    /// What a node has, as it reports it to replicas. This includes the archive.
+    struct Log {
+        var executed: GTIDSet
+        var purged: GTIDSet
+        /// The upstream's `lower_case_table_names`; 0 if it is not known.
+        var lowerCaseTableNames: Int = 0
+        /// The upstream's `system_time_zone`, such as `CET`; nil if it is not known.
+        var systemTimeZone: String?
+        /// The upstream's `binlog_format`; nil if it is not known.
+        var binlogFormat: String?
+        /// The upstream's release, as the node advertises it; nil if it is not known.
+        var release: ServerVersion?
+        /// The upstream's `collation_server`; nil if it is not known.
+        var serverCollation: String?
+    }
+
+    let ports: [HostPort]
+    /// The `server_uuid` of all nodes.
+    let clusterUUID: String?
+    let user: String
+    let password: String
+
+    /// The transactions of the first node that answers.
+    func log() throws(ToolError) -> Log { try first(of: ports, log(at:)) }
+
+    /// The first node that has the log up to the cut, and was seen to end a dump there.
+    ///
+    /// - Parameter failed: the node that is tried last.
+    func node(for plan: PitrPlan, after failed: HostPort? = nil) throws(ToolError) -> HostPort {
+        let index = failed.flatMap(ports.firstIndex).map { $0 + 1 } ?? 0
+        return try first(of: Array(ports[index...] + ports[..<index])) { node throws(ToolError) in
+            try check(node, for: plan)
+            return node
+        }
+    }
+
+    /// Reads the log at a node.
+    func scan(at node: HostPort) throws(ToolError) -> LogScan {
+        do { return LogScan(node: try url(node, before: nil), password: secret) } catch { throw ToolError(server: error) }
+    }
+
+    /// The primary's databases, with an empty table, and its tables in those of `databases`; nil if the node does not show them to the user.
+    ///
+    /// - Parameter ignoresLetterCase: whether `databases` and the result are in lower case.
+    func primaryTables(at node: HostPort, in databases: Set<String>, ignoresLetterCase: Bool) -> Set<TableName>? {
+        guard let connection = try? MySQLConnection(to: url(node, before: nil), password: secret, options: Self.options) else { return nil }
+        func names(_ question: String) -> [String]? {
+            (try? connection.query(question)).map { rows in rows.rows.indices.compactMap { rows.text(row: $0, column: 0) } }
+        }
+        func folded(_ name: String) -> String { ignoresLetterCase ? name.lowercased() : name }
+        guard let all = names("SHOW DATABASES")?.filter({ !ServerContents.systemDatabases.contains($0) }), !all.isEmpty else { return nil }
+        var found = Set(all.map { TableName(database: folded($0), table: "") })
+        for database in all where databases.contains(folded(database)) {
+            guard let tables = names("SHOW TABLES FROM `\(database.replacing("`", with: "``"))`") else { return nil }
+            found.formUnion(tables.map { TableName(database: folded(database), table: folded($0)) })
+        }
+        return found
+    }
+
+    /// - Throws: the error of a node that has answered, if there is one.
+    private func first<Value>(of nodes: [HostPort], _ ask: (HostPort) throws(ToolError) -> Value) throws(ToolError) -> Value {
+        var errors: [ToolError] = []
+        for node in nodes {
+            do throws(ToolError) { return try ask(node) } catch { errors.append(error) }
+        }
+        throw errors.first { $0.code != .unreachable } ?? errors.first ?? ToolError(.failure, "no node's MySQL port is known")
+    }
+
+    private func log(at node: HostPort) throws(ToolError) -> Log {
+        let (answer, format, zone): (ResultSet, ResultSet, String?)
+        do throws(ClientError) {
+            let connection = try MySQLConnection(to: url(node, before: nil), password: secret, options: Self.options)
+            answer = try connection.query(
+                "SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, @@GLOBAL.lower_case_table_names, @@GLOBAL.version,"
+                    + " @@GLOBAL.collation_server"
+            )
+            format = try connection.query("SHOW GLOBAL VARIABLES LIKE 'binlog_format'")
+            zone = connection.upstreamSystemTimeZone()
+        } catch { throw explained(error) }
+        guard answer.text(row: 0, column: 0) == clusterUUID, let executed = try? GTIDSet(parsing: answer.text(row: 0, column: 1) ?? ""),
+            let purged = try? GTIDSet(parsing: answer.text(row: 0, column: 2) ?? "")
+        else { throw ToolError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise at the nodes") }
+        return Log(
+            executed: executed, purged: purged, lowerCaseTableNames: answer.text(row: 0, column: 3).flatMap { Int($0) } ?? 0,
+            systemTimeZone: zone, binlogFormat: format.rows.isEmpty ? nil : format.text(row: 0, column: 1),
+            release: answer.text(row: 0, column: 4).map { ServerVersion(parsing: $0) }, serverCollation: answer.text(row: 0, column: 5))
+    }
+
+    /// A node of an older release without users accepts a bounded login, and ignores the bound. So does a node with a user of that name.
+    private func check(_ node: HostPort, for plan: PitrPlan) throws(ToolError) {
+        let executed = try log(at: node).executed
+        guard plan.goal.isSubset(of: executed), plan.before.map(executed.contains) ?? true else {
+            throw ToolError(.unreachable, "\(node) does not have the log up to the cut yet")
+        }
+        guard let before = plan.before else { return }
+        let sendsMore: Bool
+        do { sendsMore = try sendsTransaction(node, after: plan.goal, before: before) } catch {
+            throw (error as? ClientError).map(explained) ?? ToolError(.unreachable, "\(node): \(error)")
+        }
+        guard !sendsMore else {
+            throw ToolError(.failure, "\(node) does not end a dump at the cut", hint: "upgrade that node to release 0.5.0 or newer")
+        }
+    }
+
+    /// Whether a node sends a transaction to a reader that has `gtids`.
+    private func sendsTransaction(_ node: HostPort, after gtids: GTIDSet, before: GTID) throws -> Bool {
+        let binlog = try ServerBinlog(
+            at: url(node, before: before), password: secret, wanted: .init(excluded: gtids), follows: false, options: Self.options)
+        while let file = try binlog.nextFile() {
+            var reader = try EventReader(ByteInput(path: file.file, of: binlog))
+            while let header = try reader.next() {
+                if header.type.opensGroup { return true }
+                try reader.finish(verifying: false)
+            }
+        }
+        return false
+    }
+
+    private static var options: MySQLConnection.Options {
+        var options = MySQLConnection.Options()
+        options.connectTimeoutMilliseconds = 5000
+        return options
+    }
+
+    private var secret: SecretBytes { SecretBytes(Array(password.utf8)) }
+
+    private func url(_ node: HostPort, before: GTID?) throws(ClientError) -> MySQLURL {
+        guard var url = try? MySQLURL(parsing: "mysql://\(node)") else {
+            throw ClientError(.unreachable, at: "\(node)", "this is not an address")
+        }
+        url.user = PitrPlan.login(of: user, before: before)
+        return url
+    }
+
+    private func explained(_ error: ClientError) -> ToolError {
+        var result = ToolError(server: error)
+        guard case .refused(.accessDenied) = error.code else { return result }
+        result.hint =
+            error.reason.contains(ServerHandshake.missingCertificateReason)
+            ? "this command has no client certificate; use a bounded login by hand, as docs/pitr.md shows"
+            : "give the cluster's user with --replica-user, and its password with --replica-password-file; nodes before release 0.5.0"
+                + " refuse all bounded logins"
+        return result
+    }
+}

@@ -1,0 +1,167 @@
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+
+/// The plan and the result of a recovery, for people and as `--output json` prints them.
+struct PitrReport: Encodable {
+    /// A DROP or a TRUNCATE that is applied.
+    struct Removal: Encodable {
+        var gtid: String
+        /// RFC 3339, UTC.
+        var time: String
+        var statement: String
+    }
+
+    var server: String
+    /// Whether an unfinished recovery is continued.
+    var isResumed: Bool
+    /// The last transaction before the cut; nil if it is purged.
+    @Nullable var previous: LocatedTransaction?
+    /// The first transaction after the cut; nil at the end of the log.
+    @Nullable var next: LocatedTransaction?
+    /// How many transactions are to be applied.
+    var transactions: UInt64
+    var gtidSet: String
+    var skippedGTIDSet: String
+    /// The first of the skipped transactions.
+    var skipped: [LocatedTransaction]
+    /// The only databases that are changed; empty for all.
+    var databases: [String]
+    /// The last of the removals, in the order of the log.
+    var removals: [Removal] = []
+    var removalCount: Int = 0
+    /// The primary's tables that the server lacks at the cut; nil if they were not compared.
+    @Nullable var missingTables: [String]? = nil
+    /// With … for the password.
+    var statements: [String] = []
+    /// The statements that follow when the server is at the cut.
+    var finalStatements: [String]
+    var serverID: UInt32
+    /// The server's transactions afterwards; nil for a plan.
+    @Nullable var executedGTIDSet: String? = nil
+    /// The XA transactions that are prepared at the cut; nil for a plan.
+    @Nullable var preparedXA: [String]? = nil
+    var events: ScheduledEvents = ScheduledEvents() { didSet { eventStatements = events.enabling } }
+    /// The statements that enable the events that the log has left disabled.
+    private var eventStatements: [String] = []
+    private let skippedCount: UInt64
+    private let isAtCut: Bool
+    private let dialect: PitrDialect
+
+    init(_ plan: PitrPlan, server: String, cut: LocateAnswer, skipped: [LocatedTransaction]) {
+        self.server = server
+        self.skipped = skipped
+        (isAtCut, dialect, databases) = (plan.isAtCut, plan.server.dialect, plan.filter?.databases ?? [])
+        isResumed = plan.server.note != nil
+        transactions = plan.missing.count
+        gtidSet = plan.missing.compactText
+        skippedGTIDSet = plan.skip.compactText
+        skippedCount = plan.skip.count
+        finalStatements = isAtCut ? [] : plan.ending
+        serverID = isAtCut ? plan.server.facts.serverID : plan.server.newServerID
+        _previous = Nullable(wrappedValue: cut.previous)
+        _next = Nullable(wrappedValue: cut.transaction)
+    }
+
+    /// Adds what a run will do.
+    mutating func add(_ survey: LogSurvey, statements: [String]) {
+        self.statements = statements
+        removalCount = survey.removalCount
+        removals = survey.removals.map(\.statement).map {
+            let fraction = String(1_000_000 + $0.microseconds % 1_000_000).dropFirst()
+            return Removal(
+                gtid: "\($0.gtid)", time: "\(Wording.time($0.microseconds / 1_000_000).dropLast()).\(fraction)Z", statement: $0.text)
+        }
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case server, previous, next, transactions, skipped, statements, databases, removals
+        case removalCount = "removal_count"
+        case missingTables = "missing_tables"
+        case eventStatements = "event_statements"
+        case isResumed = "resumed"
+        case gtidSet = "gtid_set"
+        case skippedGTIDSet = "skipped_gtid_set"
+        case finalStatements = "final_statements"
+        case serverID = "server_id"
+        case executedGTIDSet = "executed_gtid_set"
+        case preparedXA = "prepared_xa"
+    }
+
+    /// The transactions around the cut, and what is to be applied.
+    var cutText: String {
+        var table = Table(["", "GTID", "TIME", "CHANGE"])
+        func add(_ role: String, _ transaction: LocatedTransaction) {
+            table.add([role, transaction.gtid, transaction.time, transaction.summary])
+        }
+        for removal in removals { table.add(["applied, removes data", removal.gtid, removal.time, removal.statement]) }
+        for transaction in skipped { add("skipped", transaction) }
+        if let previous, !skipped.contains(previous) { add(next == nil ? "last in the log" : "last before the cut", previous) }
+        if let next { add("first after the cut", next) }
+        guard !isAtCut else { return table.text + "\n\(server) is at the \(place) already. Nothing was changed.\n" }
+        let earlier = removalCount > removals.count ? "\(removalCount - removals.count) earlier statements remove data, too.\n" : ""
+        let skipping = skippedCount == 0 ? "" : ", and skips \(skippedCount)"
+        return table.text + earlier
+            + "\n\(server) \(isResumed ? "goes on with" : "needs") \(Wording.transactions(transactions))\(skipping): "
+            + Wording.briefSet(gtidSet) + "\n"
+    }
+
+    private var place: String { next == nil ? "end of the log" : "cut" }
+
+    /// A dump that was cut off has the GTIDs of a whole one.
+    private var tablesText: String {
+        guard let missingTables else {
+            return "Its list of tables was not compared with the primary's; docs/pitr.md says how to allow that.\n"
+        }
+        guard !missingTables.isEmpty else { return "" }
+        return "It lacks these tables of the primary, so the backup may not be fully loaded: \(missingTables.briefList)\n"
+    }
+
+    /// What `--run` would do.
+    var statementText: String {
+        func lines(_ statements: [String]) -> String { statements.map { "  \($0.onOneLine);\n" }.joined() }
+        let cut = next.map { "--before \($0.gtid) " } ?? ""
+        return tablesText + "\nNothing was changed. With \(cut)--run, these statements are run there:\n" + lines(statements)
+            + "  -- when it has applied these transactions:\n" + lines(finalStatements)
+    }
+
+    var resultText: String {
+        var lines = ["\(server) is at the \(place), and has the server_id \(serverID)."]
+        if !databases.isEmpty { lines.append("Only \(databases.briefList) got the changes. Do not use its other databases.") }
+        if let prepared = preparedXA, !prepared.isEmpty {
+            lines.append("These XA transactions are prepared, and hold their locks. End each one with XA COMMIT or XA ROLLBACK:")
+            lines += prepared.map { "  \($0)" }
+        }
+        lines.append("It is read-only. To allow writes: \(dialect.save) super_read_only = OFF; SET GLOBAL read_only = OFF")
+        if events.areDue { lines.append("Its scheduled events then run. To prevent that, first: SET GLOBAL event_scheduler = OFF") }
+        if !eventStatements.isEmpty {
+            lines.append("The events that the log has created or changed are disabled. If it becomes the primary, enable those that ran:")
+            lines += eventStatements.map { "  \($0.onOneLine);" }
+        }
+        return lines.map { $0 + "\n" }.joined() + tablesText
+    }
+}
+
+/// The result of `--abort`, for people and as `--output json` prints it.
+struct PitrAbortReport: Encodable {
+    var server: String
+    /// False if the server had no unfinished recovery.
+    var isAborted: Bool = false
+    var executedGTIDSet: String
+    /// The transactions that it counts as executed, although they were skipped.
+    var skippedGTIDSet: String = ""
+
+    enum CodingKeys: String, CodingKey {
+        case server
+        case isAborted = "aborted"
+        case executedGTIDSet = "executed_gtid_set"
+        case skippedGTIDSet = "skipped_gtid_set"
+    }
+
+    var text: String {
+        guard isAborted else { return "\(server) has no unfinished recovery. Nothing was changed.\n" }
+        return "The recovery is aborted. \(server) stays read-only, and has these transactions: \(Wording.briefSet(executedGTIDSet))\n"
+            + (skippedGTIDSet.isEmpty ? "" : "These of them were skipped: \(Wording.briefSet(skippedGTIDSet))\n")
+    }
+}

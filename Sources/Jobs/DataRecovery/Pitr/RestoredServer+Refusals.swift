@@ -1,0 +1,159 @@
+import ClusterAPI
+import Common
+import MySQLClient
+
+/// The reasons against a recovery on a server, whatever the cut is.
+extension RestoredServer {
+    /// Rows of the table of requirements that matter here besides those for all replicas.
+    private static let requirements: Set<String> = ["innodb_force_recovery", "innodb_read_only"]
+
+    /// Checks that the server is not in use, and that its settings let it apply every transaction exactly.
+    ///
+    /// - Parameters:
+    ///   - registered: the servers of failover.
+    ///   - log: the cluster's transactions.
+    func check(in status: StatusAnswer, registered: [ServerStatus], log: GTIDSet) throws(ToolError) {
+        guard facts.release >= PitrPlan.oldestRelease else {
+            throw .refusal("it runs MySQL \(facts.version)", "restore the backup on MySQL 5.7 or newer")
+        }
+        if let channel = facts.channels.first(where: { $0.delaySeconds > 0 }) {
+            let (word, name) = (dialect.replica, SQLText.quoted(channel.name))
+            throw .refusal(
+                "it is a delayed replica of \(channel.source)",
+                "to use it for the recovery, run there at once: STOP \(word) FOR CHANNEL \(name); RESET \(word) ALL FOR CHANNEL \(name);"
+                    + " then stop the server, remove auto.cnf, and start it with \(startOptions)")
+        }
+        if let owner = ownerOfUUID(in: status, registered: registered, log: log) {
+            throw .refusal(
+                "it has the server_uuid of \(owner), so it may be that server",
+                "name the server with the restored backup; only if you have restored a copy of a data directory here, stop the server, remove"
+                    + " auto.cnf, and start it with \(startOptions); if it has replicated since, restore it again")
+        }
+        try checkPrivileges()
+        try checkUse()
+        let findings = findings
+        guard findings.isEmpty else { throw .refusal(findings.problems, findings.hint(at: nil)) }
+    }
+
+    /// A statement is logged as it was typed. If only the primary ignores letter case, `DROP DATABASE IF EXISTS Shop` does nothing here.
+    func check(lowerCaseTableNames upstream: Int) throws(ToolError) {
+        guard upstream != 0, !ignoresLetterCase else { return }
+        throw .refusal(
+            "lower_case_table_names is 0 there and \(upstream) on the primary, so statements can miss their tables",
+            "restore the backup on a server that was initialized with lower_case_table_names=1")
+    }
+
+    /// MySQL 5.7 does not know all events and statements of later releases.
+    func check(release upstream: ServerVersion?) throws(ToolError) {
+        guard let upstream, upstream >= ServerVersion(8, 0, 0), facts.release < ServerVersion(8, 0, 0) else { return }
+        throw .refusal("it runs MySQL \(facts.version), and the primary a newer release", "restore the backup on the primary's release")
+    }
+
+    /// A dump sets `gtid_purged` before its first table, so the GTIDs do not show that its load has ended. `super_read_only` would break it.
+    func check(_ sessions: ServerSessions) throws(ToolError) {
+        guard !sessions.writers.isEmpty else { return }
+        throw .refusal(
+            "another client changes it: \(ServerSessions.text(of: sessions.writers))",
+            "wait until the backup is loaded and that client has ended")
+    }
+
+    /// What a person should know before it applies the log.
+    ///
+    /// - Parameter endpoint: its address.
+    func warnings(at endpoint: String, readingFrom node: HostPort, _ log: PitrNodes.Log) -> [String] {
+        var warnings: [String] = []
+        if ignoresLetterCase, log.lowerCaseTableNames == 0 {
+            warnings.append(
+                "only this server ignores the letter case of names (lower_case_table_names); a statement can change another table there")
+        }
+        if node.isLoopback || node.isWildcard, HostPort(parsing: endpoint)?.isLoopback == false {
+            warnings.append("only the machine of the node can reach \(node); set --mysql-advertise there")
+        }
+        if mayHangWithWorkers {
+            warnings.append(
+                "only one thread applies transactions, because this release of MySQL can hang with workers and relay_log_space_limit")
+        }
+        if let primary = log.release, primary < ServerVersion(8, 0, 0), facts.release >= ServerVersion(8, 0, 0) {
+            warnings.append("the primary runs MySQL 5, and may not know the collations that tables get on this server; use its release")
+        }
+        if dialect.isOld {
+            warnings.append("MySQL \(facts.version) forgets the recovery's settings at a restart; start it only with \(startOptions)")
+        }
+        return warnings
+    }
+
+    /// The options with which a copy of a data directory must be started.
+    private var startOptions: String { "--skip-\(dialect.replica.lowercased())-start --super-read-only" }
+
+    /// The server of the cluster that has the same `server_uuid`, in words.
+    private func ownerOfUUID(in status: StatusAnswer, registered: [ServerStatus], log: GTIDSet) -> String? {
+        let uuid = facts.serverUUID
+        if let server = registered.first(where: { $0.serverUUID == uuid }) { return "the registered server \(server.name)" }
+        if status.upstream.serverUUID == uuid { return "the upstream" }
+        if let replica = status.replicas.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.shownName)" }
+        if let replica = status.goneReplicas?.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.name)" }
+        return log.entries.contains { "\($0.source)" == uuid } ? "a primary whose transactions are in the log" : nil
+    }
+
+    /// A missing privilege would hide a reason to refuse, or end the command between two statements.
+    private func checkPrivileges() throws(ToolError) {
+        guard let grants = facts.grants else { return }
+        let dynamic = grants.has("SUPER") ? [] : ["REPLICATION CLIENT", "REPLICATION_SLAVE_ADMIN", "SYSTEM_VARIABLES_ADMIN"]
+        let wanted =
+            ["SELECT", "RELOAD", "REPLICATION SLAVE"]
+            + (facts.release < ServerVersion(8, 0, 0) ? ["SUPER"] : ["XA_RECOVER_ADMIN"] + dynamic)
+        guard let statement = grants.statement(for: wanted) else { return }
+        var error = ToolError.refusal(
+            "its user lacks \(wanted.filter { !grants.has($0) }.joined(separator: ", "))",
+            "log in as root, or run there: SET sql_log_bin = 0; \(statement)")
+        error.code = .notPermitted
+        throw error
+    }
+
+    private func checkUse() throws(ToolError) {
+        guard replica.replicas.isEmpty else {
+            throw .refusal("replicas read from it, so it is in use", "name the server with the restored backup")
+        }
+        guard !facts.isGroupMember else {
+            throw .refusal(
+                "it is set up as a member of Group Replication",
+                "if this is the server with the restored backup, start it without the settings of the group")
+        }
+        let others = facts.channels.filter { $0.name != ownChannel?.name }
+        guard let first = others.first else { return }
+        let statements = others.map { SQLText.quoted($0.name) }.map {
+            "STOP \(dialect.replica) FOR CHANNEL \($0); RESET \(dialect.replica) ALL FOR CHANNEL \($0)"
+        }
+        let running = others.first { $0.isReceiving || $0.isApplying }
+        throw .refusal(
+            running.map { "it replicates from \($0.source), so it may be in use" }
+                ?? "it has a stopped replication from \(first.source), which a restart would start without any cut",
+            "if this is the server with the restored backup, run there: \(statements.joined(separator: "; "))")
+    }
+
+    /// All settings that must be changed first.
+    private var findings: [Finding] {
+        var found = replica.findings.filter { finding in
+            Self.requirements.contains(finding.requirement) || finding.levels[.replica].map { $0 != .advice } == true
+        }
+        var filters = replica.waitingFilters.merging(ownChannel?.filters ?? [:]) { $1 }
+        // The table's remedy for a filter is meant for a replica that has used it.
+        found.removeAll { filters[$0.name] != nil }
+        if note?.filter != nil { for name in ReplayFilter.options { filters[name] = replica.waitingFilters[name] } }
+        found += filters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Remedy(option: .remove($0.key))) }
+        // After a restart, the channel would run with the former server_id.
+        if !dialect.isOld { found += facts.findings.filter { $0.requirement == "persisted_globals_load" } }
+        if facts.waitsForACK {
+            let name = facts.name(of: Requirement.semiSyncSwitch)
+            found.append(Finding(name, "\(name) is ON, so its commits would wait for replicas", Remedy(["\(dialect.save) \(name) = OFF"])))
+        }
+        return found
+    }
+}
+
+extension ToolError {
+    /// Why a recovery does not begin.
+    static func refusal(_ reason: String, _ hint: String) -> ToolError {
+        ToolError(.failure, "the server was not changed: \(reason)", hint: hint)
+    }
+}

@@ -1,0 +1,126 @@
+import BinlogInput
+import BinlogReader
+import ClusterAPI
+import Common
+import MySQLClient
+import MySQLWire
+
+/// A statement of the log, for a message.
+struct ScannedStatement: Hashable {
+    let gtid: GTID
+    /// Its commit time, in microseconds since 1970.
+    let microseconds: UInt64
+    /// Its beginning, on one line and without passwords.
+    let text: String
+}
+
+/// Gets what a ``LogScan`` finds, in the order of the log.
+protocol LogVisitor {
+    /// Gets each statement, also `BEGIN`.
+    mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64)
+    /// Gets a table whose rows a transaction changes. A table is left out if no other one, and no statement but `BEGIN`, came since its last time.
+    mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64)
+}
+
+/// Reads the statements and the names of changed tables at a node's MySQL port. It decodes no rows.
+struct LogScan {
+    /// Only so many bytes of a statement or of a compressed transaction are read.
+    private static let maxEventBytes = 16 << 20
+
+    /// The node, with the user. If the login is bounded, the scan ends at its cut.
+    let node: MySQLURL
+    let password: SecretBytes
+
+    /// Reads the transactions that are neither in `excluded` nor purged, up to the present end of the log. Blocks.
+    ///
+    /// - Parameter before: the scan ends before this transaction; nil for the end.
+    /// - Returns: the transactions that were read.
+    @discardableResult
+    func read(after excluded: GTIDSet, before: GTID?, into visitor: inout some LogVisitor) throws(ToolError) -> GTIDSet {
+        var state = State()
+        let binlog: ServerBinlog
+        do { binlog = try ServerBinlog(at: node, password: password, wanted: .init(excluded: excluded), follows: false) } catch {
+            throw ToolError(error)
+        }
+        while let file = try Self.nextFile(of: binlog) {
+            var reader = try EventReader(ByteInput(path: file, of: binlog))
+            while let header = try reader.next() {
+                if [.query, .executeLoadQuery, .transactionPayload].contains(header.type) {
+                    try reader.loadHead(upTo: Self.maxEventBytes)
+                }
+                do throws(CodecError) {
+                    if header.type == .formatDescription { reader.adopt(try FormatDescriptionEvent(decoding: reader.head)) }
+                    try state.take(header, reader.head, reader.checksum, &visitor)
+                } catch { throw reader.damage(error.reason) }
+                if header.type.opensGroup, let gtid = state.gtid {
+                    guard gtid != before else { return state.seen }
+                    state.seen.insert(gtid)
+                }
+                try reader.finish(verifying: false)
+            }
+        }
+        return state.seen
+    }
+
+    private static func nextFile(of binlog: ServerBinlog) throws(ToolError) -> String? {
+        do { return try binlog.nextFile()?.file } catch { throw ToolError(error) }
+    }
+
+    private struct State {
+        var seen = GTIDSet()
+        var gtid: GTID?
+        private var microseconds: UInt64 = 0
+        /// The names in the last TABLE_MAP, with their lengths.
+        private var lastNames: [UInt8] = []
+
+        mutating func take(
+            _ header: EventHeader, _ event: RawSpan, _ checksum: ChecksumAlgorithm, _ visitor: inout some LogVisitor
+        ) throws(CodecError) {
+            if header.type == .gtid || header.type == .gtidTagged {
+                let first = try GTIDEvent(decoding: event, checksum: checksum)
+                (gtid, microseconds) = (first.gtid, TransactionHead(header, commitTime: first.commitTime).commitTime)
+            }
+            guard let gtid else { return }
+            switch header.type {
+            case .query:
+                let query = try QueryEvent(decoding: event, checksum: checksum)
+                if !query.isFrame { lastNames.removeAll(keepingCapacity: true) }
+                visitor.take(query, of: gtid, at: microseconds)
+            case .executeLoadQuery:
+                let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
+                visitor.take(load.statement, of: gtid, at: microseconds)
+            case .tableMap: if let table = try newTable(event) { visitor.take(rowsOf: table, of: gtid, at: microseconds) }
+            case .transactionPayload:
+                let payload = try TransactionPayloadEvent(decoding: event, checksum: checksum)
+                var reader = try TransactionPayloadReader(payload)
+                let end = Int(min(UInt64(payload.payloadOffset) + payload.payloadSize, UInt64(event.byteCount)))
+                var input = ByteReader(event.extracting(min(payload.payloadOffset, end)..<end))
+                while case .event(let inner) = try reader.next(&input) {
+                    if inner.type == .query || inner.type == .tableMap { try take(inner, reader.event, .none, &visitor) }
+                }
+            default: break
+            }
+        }
+
+        /// The table of a TABLE_MAP; nil if it is that of the last one.
+        private mutating func newTable(_ event: RawSpan) throws(CodecError) -> TableName? {
+            var reader = ByteReader(event)
+            // The id is followed by two bytes of flags, and each name by a zero.
+            try reader.skip(EventHeader.byteCount + 6 + 2)
+            let start = reader.offset
+            try reader.skip(Int(try reader.uint8()) + 1)
+            let middle = reader.offset
+            try reader.skip(Int(try reader.uint8()) + 1)
+            let names = event.extracting(start..<reader.offset)
+            guard !names.withUnsafeBytes({ $0.elementsEqual(lastNames) }) else { return nil }
+            lastNames = names.array
+            return TableName(
+                database: event.extracting(start + 1..<middle - 1).string, table: event.extracting(middle + 1..<reader.offset - 1).string)
+        }
+    }
+}
+
+extension QueryEvent {
+    /// Whether it only begins or commits a transaction.
+    var isFrame: Bool { query.withUnsafeBytes { $0.elementsEqual("BEGIN".utf8) || $0.elementsEqual("COMMIT".utf8) } }
+}

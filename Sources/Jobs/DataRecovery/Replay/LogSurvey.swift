@@ -1,0 +1,210 @@
+import BinlogInput
+import Common
+import MySQLClient
+
+/// What the log between a backup and a cut needs from the server that applies it, and what it removes there.
+///
+///     var survey = LogSurvey(ignoresLetterCase: false)
+///     try scan.read(after: backup, before: cut, into: &survey)
+///
+/// A ``TableName`` with an empty table stands for a database.
+struct LogSurvey: LogVisitor {
+    /// A DROP, a TRUNCATE, or another statement that removes rows without row events.
+    struct Removal: Hashable {
+        let statement: ScannedStatement
+        let tables: [TableName]
+    }
+
+    /// The databases that one statement connects.
+    struct Link: Hashable {
+        /// It changes these.
+        var changed: Set<String>
+        /// It may read these. A word before a dot can also be a table or an alias.
+        var named: Set<String>
+    }
+
+    /// Only so many of the latest removals are kept, at least.
+    static let maxRemovals: Int = 1000
+
+    /// Percona Toolkit writes these with statements, also on a server that logs rows. They have no triggers.
+    private static let toolTables: Set<String> = ["heartbeat", "checksums"]
+
+    /// Whether names are kept in lower case.
+    let ignoresLetterCase: Bool
+    /// Which removals are wanted, by their tables.
+    var concerns: (TableName) -> Bool = { _ in true }
+    /// These transactions are not applied.
+    var skipped: GTIDSet = GTIDSet()
+
+    private(set) var removals: [Removal] = []
+    private(set) var removalCount: Int = 0
+    /// The tables that are changed before the log creates them, each with its first transaction. The backup must have them.
+    private(set) var needed: [TableName: GTID] = [:]
+    /// What the log creates, or gives its name, and leaves until the cut.
+    private(set) var created: Set<TableName> = []
+    /// What the log drops or renames, and does not create again.
+    private(set) var dropped: Set<TableName> = []
+    /// What the log creates with IF NOT EXISTS, although it may have existed. MySQL logs that statement in both cases.
+    private(set) var mayHaveExisted: Set<TableName> = []
+    /// The tables that the log drops without IF EXISTS, and has not created.
+    private(set) var droppedOld: Set<TableName> = []
+    /// The former and the new names of renamed tables.
+    private(set) var renamed: Set<TableName> = []
+    /// The transactions that create, alter or drop each database.
+    private(set) var databaseStatements: [String: GTIDSet] = [:]
+    /// The first statement for each link of several databases.
+    private(set) var links: [Link: ScannedStatement] = [:]
+    /// The first statement in each database that changes rows without row events. Its triggers and functions may change any database.
+    private(set) var rowStatements: [String: ScannedStatement] = [:]
+    /// The first `XA COMMIT` or `XA ROLLBACK` of transactions that were prepared before the beginning, by their XIDs.
+    private(set) var earlierXA: [[UInt8]: ScannedStatement] = [:]
+    /// The values of `time_zone` that the applier must know.
+    private(set) var timeZones: Set<String> = []
+    /// The first statement whose result can depend on the time zone of the server's machine.
+    private(set) var systemZoneStatement: ScannedStatement?
+
+    /// The names of temporary tables. Only a session that logs statements shows them, and no backup has them.
+    private var temporary: Set<TableName> = []
+    private var openXA: Set<[UInt8]> = []
+    private var lastZone: [UInt8] = []
+
+    init(ignoresLetterCase: Bool) { self.ignoresLetterCase = ignoresLetterCase }
+
+    /// The databases that the log creates or changes.
+    var changedDatabases: Set<String> { Set(created.union(needed.keys).union(dropped).map(\.database)) }
+
+    /// The databases that statements connect with `databases`, also through others, each with such a statement.
+    func linked(to databases: Set<String>) -> [String: ScannedStatement] {
+        var (all, found) = (databases, [String: ScannedStatement]())
+        let ordered = links.sorted { $0.value.microseconds < $1.value.microseconds }
+        while let (link, statement) = ordered.first(where: {
+            !$0.key.changed.isDisjoint(with: all) && !$0.key.changed.union($0.key.named).isSubset(of: all)
+        }) {
+            for database in link.changed.union(link.named) where all.insert(database).inserted { found[database] = statement }
+        }
+        return found
+    }
+
+    mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {
+        if !skipped.contains(gtid) { need(folded(table), gtid) }
+    }
+
+    mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
+        guard !skipped.contains(gtid) else { return }
+        let usesSystemZone = takeZone(of: query)
+        guard !query.isFrame else { return }
+        let statement = ScannedStatement(gtid: gtid, microseconds: microseconds, text: query.excerpt)
+        let head = StatementHead(query)
+        let verb = String(head.kind?.prefix { $0 != " " } ?? "")
+        switch XAStatement(query.query) {
+        case .start(let xid): openXA.insert(xid)
+        case .commit(let xid), .rollback(let xid):
+            if openXA.remove(xid) == nil, earlierXA.count < Self.maxRemovals { earlierXA[xid] = earlierXA[xid] ?? statement }
+        case nil: break
+        }
+        guard !head.isHarmless, !["XA", "SAVEPOINT", "ROLLBACK", "GRANT", "REVOKE"].contains(verb) else { return }
+        // A statement about an account uses the zone only for the time of its password's change.
+        let isAboutAccount = ["CREATE USER", "ALTER USER", "CREATE ROLE"].contains(head.kind)
+        if usesSystemZone, !isAboutAccount { systemZoneStatement = systemZoneStatement ?? statement }
+        if statement.text.contains(/(?i)^(?:\/\*![0-9]*|\/\*.*?\*\/|\s)*(?:CREATE|ALTER|DROP)\s+(?:DATABASE|SCHEMA)\b/) {
+            // MySQL logs it with that database as the default one.
+            databaseStatements[folded(query.database.string), default: GTIDSet()].insert(gtid)
+        }
+        let definition = TableStatement(query, isMariaDB: false)
+        take(definition?.effects ?? [], of: statement)
+        let changesRows = definition == nil && !["CREATE", "ALTER", "DROP", "RENAME", "REPAIR", "SET"].contains(verb)
+        takeNames(of: query, statement, isDefinition: definition != nil, changesRows: changesRows, mayRead: changesRows || verb == "CREATE")
+    }
+
+    /// - Returns: whether the statement has used the zone `SYSTEM`.
+    private mutating func takeZone(of query: borrowing QueryEvent) -> Bool {
+        guard let status = try? QueryStatusVariables(decoding: query.statusVariables), let zone = status.timeZone else { return false }
+        if !zone.withUnsafeBytes({ $0.elementsEqual(lastZone) }) {
+            lastZone = zone.array
+            timeZones.insert(zone.string)
+        }
+        return lastZone.elementsEqual("SYSTEM".utf8)
+    }
+
+    private mutating func take(_ effects: [TableStatement.Effect], of statement: ScannedStatement) {
+        var removed: [TableName] = []
+        for effect in effects {
+            switch effect {
+            case .creates(let name):
+                if isOld(folded(name)), statement.text.contains(/(?i)\sIF\s+NOT\s+EXISTS\b/) { mayHaveExisted.insert(folded(name)) }
+                create(folded(name))
+            case .drops(let name):
+                if isOld(folded(name)), !statement.text.contains(/(?i)\sIF\s+EXISTS\b/) { droppedOld.insert(folded(name)) }
+                if !dropped.contains(folded(name)) { removed.append(folded(name)) }
+                drop(folded(name))
+            case .empties(let name):
+                need(folded(name), statement.gtid)
+                removed.append(folded(name))
+            case .renames(let name, let newName):
+                need(folded(name), statement.gtid)
+                renamed.formUnion([folded(name), folded(newName)])
+                drop(folded(name))
+                create(folded(newName))
+            case .alters(let name): need(folded(name), statement.gtid)
+            }
+        }
+        guard removed.contains(where: concerns) else { return }
+        removalCount += 1
+        if removals.count == 2 * Self.maxRemovals { removals.removeFirst(Self.maxRemovals) }
+        removals.append(Removal(statement: statement, tables: removed))
+    }
+
+    /// - Parameter mayRead: whether a name without a database may be a table that the statement reads.
+    private mutating func takeNames(
+        of query: borrowing QueryEvent, _ statement: ScannedStatement, isDefinition: Bool, changesRows: Bool, mayRead: Bool
+    ) {
+        var named: Set<String> = mayRead ? [query.database.string] : []
+        query.forEachName { named.insert($0.database) }
+        var link = Link(changed: [], named: Set(named.lazy.filter { !$0.isEmpty }.map(folded)))
+        var isOfTool = false
+        switch ChangedTables(of: query, DatabaseRewrite()) {
+        case .named(let names) where !names.isEmpty:
+            let tables = names.map { folded(TableName(database: $0.database, table: $0.table)) }
+            link.changed = Set(tables.map(\.database))
+            if statement.text.contains(/(?i)^CREATE\s+TEMPORARY\s/) { temporary.formUnion(tables) }
+            if !isDefinition { for table in tables { need(table, statement.gtid) } }
+            if changesRows, tables.allSatisfy({ Self.toolTables.contains($0.table) }) { isOfTool = true }
+        // A view or a trigger. The applier may judge it by any of its names.
+        case .named where statement.text.uppercased().contains(/\s(VIEW|TRIGGER)\s/), .unknown: link.changed = link.named
+        case .named: return
+        }
+        if changesRows, !isOfTool {
+            for database in link.changed where rowStatements[database] == nil { rowStatements[database] = statement }
+        }
+        if link.changed.union(link.named).count > 1, links[link] == nil { links[link] = statement }
+    }
+
+    /// Whether the log has not shown yet that the name is free.
+    private func isOld(_ name: TableName) -> Bool {
+        let names = [name, TableName(database: name.database, table: "")]
+        return !name.table.isEmpty && !names.contains { created.contains($0) || dropped.contains($0) }
+    }
+
+    private mutating func need(_ table: TableName, _ gtid: GTID) {
+        if needed[table] == nil, !created.contains(table), !dropped.contains(table), !temporary.contains(table) { needed[table] = gtid }
+    }
+
+    private mutating func create(_ name: TableName) {
+        created.insert(name)
+        dropped.remove(name)
+    }
+
+    private mutating func drop(_ name: TableName) {
+        created.remove(name)
+        if name.table.isEmpty { created = created.filter { $0.database != name.database } }
+        dropped.insert(name)
+    }
+
+    private func folded(_ name: String) -> String { ignoresLetterCase ? name.lowercased() : name }
+    private func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
+}
+
+extension TableName {
+    /// The name as a server with `lower_case_table_names` compares it.
+    var lowercased: TableName { TableName(database: database.lowercased(), table: table.lowercased()) }
+}

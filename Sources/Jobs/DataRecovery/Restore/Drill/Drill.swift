@@ -1,0 +1,201 @@
+import BinlogInput
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+
+/// Proves a backup: it restores it, rolls it forward to now, and compares its tables with those of a running server.
+struct Drill {
+    /// The result, as `--output json` prints it.
+    struct Result: Encodable {
+        var backup: BackupReport
+        var restoredGTIDSet: String
+        var transactions: UInt64
+        var tables: Int
+        /// How long the load and the replay took.
+        var seconds: UInt64
+        /// The server with which the tables were compared.
+        @Nullable var comparedWith: String?
+        /// Tables that could not be compared, because they were altered meanwhile or have no snapshots.
+        var notCompared: [String]
+        /// The FLOAT columns of which a dump has only six digits.
+        var roundedColumns: [String]
+
+        enum CodingKeys: String, CodingKey {
+            case backup, transactions, tables, seconds
+            case restoredGTIDSet = "restored_gtid_set"
+            case comparedWith = "compared_with"
+            case notCompared = "not_compared"
+            case roundedColumns = "rounded_columns"
+        }
+
+        var text: String {
+            let count = Wording.count(UInt64(tables), "table", "tables")
+            let compared = comparedWith.map { "Their rows equal those at \($0)." } ?? "Their rows were not compared; --compare does that."
+            let rest =
+                notCompared.isEmpty
+                ? "" : "Not compared, because they changed meanwhile or are only in memory: \(Wording.list(notCompared))\n"
+            return "The drill has passed: \(count) and \(Wording.transactions(transactions)) in \(seconds) s. \(compared)\n" + rest
+                + TableShape.note(onRounded: roundedColumns)
+        }
+    }
+
+    /// How long the log may be behind the compared server.
+    private static let logTimeout = Duration.seconds(60)
+
+    let replay: BackupReplay
+    /// The server of `--compare`.
+    let compared: Credentials?
+    let zone: Zone
+    let say: (String) -> Void
+
+    /// - Parameter start: when the command began to open the backup.
+    /// - Throws: why the backup is not proved.
+    func run(since start: ContinuousClock.Instant) async throws(ToolError) -> Result {
+        let log = replay.log
+        try replay.check(try await log.cut(at: .end))
+        let backup = try await BackupReport(replay)
+        say(backup.text(in: zone))
+        var comparing = Duration.zero
+        var snapshot: ReplicaSnapshot?
+        if let compared {
+            say("Reading the tables at \(HostPort(host: compared.url.host, port: compared.url.port)) …")
+            let began = ContinuousClock.now
+            snapshot = try ReplicaSnapshot(of: compared, replay.selection, after: replay.gtids, asDumped: replay.backup.isSQL)
+            if let snapshot { try await waitForLog(toHave: snapshot) }
+            comparing += .now - began
+        }
+        let end = try await log.cut(at: .end)
+        let survey = try replay.survey(to: end)
+        say("Loading the backup into a private server …")
+        let loaded = try replay.load(for: survey)
+        let count = end.goal.subtracting(replay.gtids).count
+        say("Applying \(Wording.transactions(count)) …")
+        var notCompared: [TableName] = []
+        if let snapshot {
+            let cut = try await log.cut(after: snapshot.least)
+            try await replay.bring(loaded, to: cut)
+            let began = ContinuousClock.now
+            notCompared = try await compare(snapshot, loaded, from: cut)
+            comparing += .now - began
+        }
+        try await replay.bring(loaded, to: end)
+        let session = try replay.server.connect()
+        let tables = try session.tables().keys.filter(replay.selection.contains)
+        guard !tables.isEmpty else { throw .unusable(replay.path, "has no tables", "make backups with: \(DumpFile.command)") }
+        var rounded: [String] = []
+        for table in tables where replay.backup.isSQL { rounded += try TableShape(of: table, in: session).shortFloats }
+        return Result(
+            backup: backup, restoredGTIDSet: try session.gtids().compactText, transactions: count, tables: tables.count,
+            seconds: UInt64(clamping: (.now - start - comparing).components.seconds + 1), comparedWith: snapshot?.name,
+            notCompared: notCompared.map(\.plain), roundedColumns: rounded.sorted())
+    }
+
+    /// The primary, or a replica of it, can be ahead of the log. Its own transactions never arrive there.
+    private func waitForLog(toHave snapshot: ReplicaSnapshot) async throws(ToolError) {
+        let deadline = ContinuousClock.now + Self.logTimeout
+        while case let log = try await replay.log.cut(at: .end).goal,
+            snapshot.final.subtracting(log).entries.contains(where: { entry in log.entries.contains { $0.tsid == entry.tsid } })
+        {
+            guard .now < deadline else {
+                throw ToolError(
+                    .failure, "\(snapshot.name) has transactions that the log lacks: \(snapshot.final.subtracting(log).briefText)",
+                    hint: "see kingbus-ctl status; with --from, the archive may be behind")
+            }
+            // Nothing cancels this task.
+            try? await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// A table is right if it equals the snapshot's at one of the places of the log where the snapshot can be.
+    ///
+    /// - Parameter first: the private server is at this cut.
+    /// - Returns: the tables that cannot be compared.
+    private func compare(
+        _ snapshot: ReplicaSnapshot, _ loaded: LoadedBackup, from first: RestoreLog.Cut
+    ) async throws(ToolError) -> [TableName] {
+        let log = replay.log
+        let meanwhile = try log.scan(after: first.goal, to: try await log.cut(after: snapshot.final), with: ChangedMeanwhile())
+        func isUnstable(_ table: TableName) -> Bool {
+            let hasSnapshots = snapshot.engines[table] ?? "InnoDB" == "InnoDB"
+            return loaded.volatile.contains(table) || meanwhile.hasAltered(table)
+                || !hasSnapshots && meanwhile.written.contains(table.lowercased)
+        }
+        let session = try replay.server.connect()
+        let all = Set(try session.tables().keys.filter(replay.selection.contains)).union(snapshot.engines.keys)
+        guard all.isEmpty || !all.allSatisfy(isUnstable) else {
+            throw ToolError(.failure, "no table could be compared, because all were changed meanwhile", hint: "run the drill again")
+        }
+        var (cut, different) = (first, try differences(of: all.filter { !isUnstable($0) }, snapshot, session))
+        let last = try await log.cut(after: snapshot.most)
+        while !different.isEmpty, !last.goal.isSubset(of: cut.goal) {
+            // At the end of the log, the cut has no next transaction yet.
+            var passed = cut.goal
+            if let next = try await log.cut(after: passed).next { passed.insert(next) }
+            cut = try await log.cut(after: passed)
+            try await replay.bring(loaded, to: cut)
+            different = try differences(of: Set(different.keys), snapshot, session)
+        }
+        let isInOrder = snapshot.least.intersection(try log.executed()) == first.goal
+        guard different.isEmpty || isInOrder else {
+            throw ToolError(
+                .failure, "\(snapshot.name) commits transactions in another order than the log, so its tables cannot be compared",
+                hint: "set replica_preserve_commit_order=ON there, or name another server with --compare")
+        }
+        guard different.isEmpty else {
+            throw ToolError(
+                .failure,
+                "the restored backup differs from \(snapshot.name): \(Wording.list(different.map { "\($0.key.plain) \($0.value)" }))",
+                hint: "one of the two is wrong: compare with another server, and make a new backup; if the backup should have only some"
+                    + " databases, name them, such as shop.*")
+        }
+        return all.filter(isUnstable).sorted()
+    }
+
+    /// The tables that differ, each with the rest of a sentence.
+    private func differences(
+        of tables: Set<TableName>, _ snapshot: ReplicaSnapshot, _ session: SQLSession
+    ) throws(ToolError) -> [TableName: String] {
+        var found: [TableName: String] = [:]
+        for table in tables {
+            if let failure = snapshot.failures[table] { throw failure }
+            guard let (columns, theirs) = snapshot.checksums[table] else {
+                found[table] = "is missing there, or its user may not read it"
+                continue
+            }
+            guard try session.has(table) else {
+                found[table] = "is missing in the backup"
+                continue
+            }
+            let shape = try TableShape(of: table, in: session)
+            let ours = try shape.checksum(of: table, in: session, asDumped: replay.backup.isSQL)
+            if shape.columns != columns {
+                found[table] = "has other columns"
+            } else if ours != theirs {
+                found[table] = ours.rows == theirs.rows ? "has other values" : "has \(ours.rows) rows instead of \(theirs.rows)"
+            }
+        }
+        return found
+    }
+}
+
+/// What the log changes while a snapshot is read. A snapshot does not hide changes of definitions, or of tables without transactions.
+private struct ChangedMeanwhile: LogVisitor {
+    /// In lower case.
+    private(set) var written: Set<TableName> = []
+    private var altered: Set<TableName> = []
+
+    func hasAltered(_ table: TableName) -> Bool {
+        altered.contains(table.lowercased) || altered.contains(TableName(database: table.database.lowercased(), table: ""))
+    }
+
+    mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) { written.insert(table.lowercased) }
+
+    mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
+        guard !query.isFrame, case .named(let names) = ChangedTables(of: query, DatabaseRewrite()) else { return }
+        let tables = names.map { TableName(database: $0.database, table: $0.table).lowercased }
+        let isDefinition = TableStatement.mayConcernTables(query.query) || StatementHead(query).kind?.hasPrefix("OPTIMIZE") == true
+        if isDefinition { altered.formUnion(tables) } else { written.formUnion(tables) }
+    }
+}

@@ -1,0 +1,78 @@
+import ClusterAPI
+import Common
+import Glibc
+import MySQLClient
+
+/// The checksums of a server's tables in one consistent snapshot. It needs no lock and only privileges that read.
+///
+/// MySQL does not say which GTIDs a snapshot has. But it has all that were executed before it began, and none that had not begun to commit
+/// just after that. On a busy server, a few transactions are between the two.
+struct ReplicaSnapshot {
+    /// So often a snapshot is begun at most, to find one without transactions in between.
+    private static let maxAttempts = 200
+    private static let waitSeconds = 60
+
+    /// `host:port`.
+    let name: String
+    /// The snapshot has these transactions.
+    let least: GTIDSet
+    /// It has no others than these.
+    let most: GTIDSet
+    /// The server's transactions after the last checksum.
+    let final: GTIDSet
+    /// Each table with its engine.
+    let engines: [TableName: String]
+    /// A table is missing if its definition was changed meanwhile.
+    private(set) var checksums: [TableName: (columns: [TableShape.Column], sum: TableShape.Checksum)] = [:]
+    /// Why a table has no checksum.
+    private(set) var failures: [TableName: ToolError] = [:]
+
+    /// - Parameters:
+    ///   - backup: the snapshot must have these transactions.
+    ///   - asDumped: see ``TableShape/checksum(of:in:asDumped:)``.
+    init(of credentials: Credentials, _ selection: TableSelection, after backup: GTIDSet, asDumped: Bool) throws(ToolError) {
+        var (best, spare) = (try SQLSession(credentials), try SQLSession(credentials))
+        name = best.name
+        guard try best.value("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(backup.compactText)', \(Self.waitSeconds))") == "0" else {
+            throw ToolError(
+                .failure, "\(name) does not have all transactions of the backup", hint: "name a replica that is up to date with --compare")
+        }
+        var bounds = try Self.begin(in: best)
+        for _ in 1..<Self.maxAttempts where bounds.least != bounds.most {
+            let next = try Self.begin(in: spare)
+            guard next.most.count - next.least.count < bounds.most.count - bounds.least.count else { continue }
+            swap(&best, &spare)
+            bounds = next
+        }
+        try spare.rows("ROLLBACK")
+        (least, most) = bounds
+        engines = try best.tables().filter { selection.contains($0.key) }
+        // Going back to the savepoint ends the lock on a table's definition, for which the applier may wait.
+        try best.rows("SAVEPOINT between_tables")
+        for table in engines.keys.sorted() {
+            do throws(ToolError) {
+                let shape = try TableShape(of: table, in: best)
+                checksums[table] = (shape.columns, try shape.checksum(of: table, in: best, asDumped: asDumped))
+            } catch { failures[table] = error }
+            try best.rows("ROLLBACK TO SAVEPOINT between_tables")
+        }
+        final = try Self.begun(in: best)
+    }
+
+    private static func begin(in session: SQLSession) throws(ToolError) -> (least: GTIDSet, most: GTIDSet) {
+        try session.rows("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+        let least = try session.gtids()
+        try session.rows("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
+        return (least, try begun(in: session))
+    }
+
+    /// The transactions that are committed or being committed. A GTID is owned first and executed later, so they are read in this order.
+    private static func begun(in session: SQLSession) throws(ToolError) -> GTIDSet {
+        let row = try session.rows("SELECT @@GLOBAL.gtid_owned, @@GLOBAL.gtid_executed").first ?? []
+        do {
+            return try GTIDSet(parsing: row.map { $0.replacing(/#[0-9]+/, with: "") }.filter { !$0.isEmpty }.joined(separator: ","))
+        } catch {
+            throw ToolError(.failure, "\(session.name): its GTIDs cannot be read: \(error)")
+        }
+    }
+}

@@ -1,0 +1,127 @@
+import ClusterAPI
+import Common
+import Glibc
+import MySQLClient
+import Terminal
+
+/// The log as a restore reads it: its cuts, its statements, and its replay on the private server.
+struct RestoreLog {
+    /// A place in the log.
+    struct Cut {
+        let answer: LocateAnswer
+        /// All transactions before it.
+        let goal: GTIDSet
+        /// The first transaction after it; nil at the end of the log.
+        let next: GTID?
+        /// That transaction, if the command has found it as the accident.
+        var accident: LogSurvey.Removal?
+    }
+
+    private let source: LogSource
+    private let nodes: PitrNodes
+    private let status: StatusAnswer
+    private let logLevel: LogLevel
+    /// What the log had at the beginning of the command.
+    let facts: PitrNodes.Log
+
+    init(_ source: LogSource, logLevel: LogLevel, login: () throws(ToolError) -> LogSource.Login) async throws(ToolError) {
+        self.source = source
+        self.logLevel = logLevel
+        status = try await source.client.get("/v1/status").decoded()
+        let login = try source.login(or: login)
+        nodes = PitrNodes(ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: login.user, password: login.password)
+        facts = try nodes.log()
+    }
+
+    var ignoresLetterCase: Bool { facts.lowerCaseTableNames != 0 }
+
+    /// The options of mysqld that give it the primary's rules for names, and its default for new databases.
+    var serverOptions: [String] {
+        let collation = facts.serverCollation.map { ["--character-set-server=\($0.prefix { $0 != "_" })", "--collation-server=\($0)"] }
+        return ["--lower-case-table-names=\(ignoresLetterCase ? 1 : 0)"] + (collation ?? [])
+    }
+
+    /// The name of the cluster's replica with this `server_uuid`; nil if there is none.
+    func replica(_ uuid: String) -> String? { status.replicas.first { $0.serverUUID == uuid }?.shownName }
+
+    /// The transactions that the log has now.
+    func executed() throws(ToolError) -> GTIDSet { try retrying(nodes.log).executed }
+
+    /// - Parameter after: a time is not searched in log files that have only these transactions.
+    func cut(at target: LocateTarget, after: GTIDSet? = nil) async throws(ToolError) -> Cut {
+        let answer: LocateAnswer
+        do throws(ToolError) { answer = try await source.client.locate(target, after: after).decoded() } catch {
+            guard error.apiCode == "archive_unreadable" else { throw error }
+            throw ToolError(.damaged, error.message, hint: "see kingbus-ctl archive verify; a newer backup needs less of the log")
+        }
+        return Cut(
+            answer: answer, goal: try status.set(answer.gtidSetBefore), next: answer.transaction.flatMap { try? GTID(parsing: $0.gtid) })
+    }
+
+    /// The cut before the first transaction that is not in a set.
+    func cut(after held: GTIDSet) async throws(ToolError) -> Cut {
+        let end = try await cut(at: .end)
+        // Each source's transactions are in the log in the order of their numbers.
+        let firsts = end.goal.subtracting(held).entries.compactMap { entry in
+            entry.ranges.first.flatMap { GTID(tsid: entry.tsid, number: $0.lowerBound) }
+        }
+        var earliest = end
+        for gtid in firsts where earliest.goal.contains(gtid) { earliest = try await cut(at: .gtid(gtid)) }
+        return earliest
+    }
+
+    /// Refuses a replay that an archive cannot serve.
+    func checkReplay(after held: GTIDSet, to cut: Cut) throws(ToolError) { try source.checkReplay(after: held, to: cut.answer) }
+
+    /// Reads the transactions that are not in `held`, up to a cut or to the end.
+    ///
+    /// - Throws: also if the node has not sent all that is before the cut.
+    func scan<Visitor: LogVisitor>(after held: GTIDSet, to cut: Cut, with visitor: Visitor) throws(ToolError) -> Visitor {
+        let wanted = cut.goal.subtracting(held)
+        guard !wanted.isEmpty else { return visitor }
+        var errors: [ToolError] = []
+        for node in nodes.ports {
+            var fresh = visitor
+            do throws(ToolError) {
+                let lacking = wanted.subtracting(try nodes.scan(at: node).read(after: held, before: cut.next, into: &fresh))
+                if lacking.isEmpty { return fresh }
+                errors.append(
+                    ToolError(.failure, "nothing was changed: \(node) has not sent \(lacking.briefText)", hint: ToolError.goOn))
+            } catch { errors.append(error) }
+        }
+        throw errors.first { $0.code != .unreachable } ?? errors.first ?? ToolError(.failure, "no node's MySQL port is known")
+    }
+
+    /// Asks the nodes again for a while if none answers. A restart of a node must not cost a load of hours.
+    private func retrying<Value>(_ ask: () throws(ToolError) -> Value) throws(ToolError) -> Value {
+        let deadline = ContinuousClock.now + PitrWatch.giveUpTime
+        while true {
+            do throws(ToolError) { return try ask() } catch {
+                guard error.code == .unreachable || error.code == .timedOut, .now < deadline else { throw error }
+                sleep(1)
+            }
+        }
+    }
+
+    /// Brings the private server exactly to a cut.
+    func replay(on session: SQLSession, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) {
+        let server: RestoredServer
+        do { server = try RestoredServer(of: session.connection) } catch { throw session.failure(error) }
+        func planning(before: GTID?) -> PitrPlan {
+            PitrPlan(
+                server: server, before: before, goal: cut.goal, workers: workers, filter: loaded.filter, filteredOut: loaded.filteredOut)
+        }
+        guard !planning(before: cut.next).missing.isEmpty else { return }
+        let node = try retrying { () throws(ToolError) in try nodes.node(for: planning(before: cut.next)) }
+        // At the end of the log, the primary's next transaction ends the dump, whenever it comes.
+        let last = cut.answer.previous.flatMap { try? GTID(parsing: $0.gtid) }
+        let plan = planning(before: cut.next ?? last.flatMap { GTID(tsid: $0.tsid, number: $0.number + 1) })
+        do { _ = try await PitrRun(plan: plan, mysql: session.connection, nodes: nodes, logLevel: logLevel).run(from: node) } catch {
+            throw ToolError(
+                error.code, error.message.replacing(session.connection.endpoint, with: PrivateServer.name),
+                hint: error.code == .failure
+                    ? "nothing was changed; if a row or a table is missing or exists, the backup does not fit its GTIDs: use another one"
+                    : "nothing was changed; run the command again")
+        }
+    }
+}

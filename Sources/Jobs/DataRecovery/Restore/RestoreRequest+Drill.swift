@@ -1,0 +1,54 @@
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+
+extension RestoreRequest {
+    /// Runs a drill, and records its result in the cluster. With `--from`, there is no cluster.
+    package func runDrill(_ log: LogSource, everySeconds every: UInt64?, compared: () throws(ToolError) -> Credentials?)
+        async throws(ToolError)
+    {
+        let client = log.login == nil ? log.client : nil
+        guard let backup else {
+            guard let client else { throw ToolError(.usage, "--forget cannot be used with --from") }
+            let answer = try await client.delete("/v1/drill")
+            try dialogue.print(result: try answer.decoded(DrillAnswer.self)) {
+                (answer.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten its drills.\n"
+            }
+            return
+        }
+        try await client?.checkDrillReports()
+        let result: Drill.Result
+        let answer: DrillAnswer?
+        do throws(ToolError) {
+            let compared = try compared()
+            let restoreLog = try await RestoreLog(log, logLevel: dialogue.logLevel, login: login)
+            let start = ContinuousClock.now
+            result = try await withReplay(of: restoreLog, isDrill: true) { replay async throws(ToolError) in
+                try await Drill(replay: replay, compared: compared, zone: zone, say: say).run(since: start)
+            }
+            // Without a time, the status shows the name, and so says that only some tables are proved.
+            let backupTime = tables.isEmpty ? result.backup.microseconds.map { $0 / 1_000_000 } : nil
+            let report = DrillReport(
+                passed: backup + (tables.isEmpty ? "" : " (only \(TableSelection(names: tables).text))"),
+                backupGTIDSet: result.backup.gtidSet,
+                backupTime: backupTime, restoredGTIDSet: result.restoredGTIDSet,
+                seconds: result.seconds,
+                compared: result.comparedWith != nil, everySeconds: every)
+            answer = try await client?.put("/v1/drill", report).decoded(DrillAnswer.self)
+        } catch {
+            let reason = error.message.replacing("nothing was changed: ", with: "")
+            do throws(ToolError) {
+                // Every reader of the status sees the record. MySQL's errors quote values of rows, and statements with password hashes.
+                let shown = reason.replacing(/(?s)\s'.*/, with: " …")
+                _ = try await client?.put("/v1/drill", DrillReport(failed: backup, reason: shown, everySeconds: every))
+            } catch {
+                dialogue.warn("the failed drill was not recorded: \(error)")
+            }
+            throw ToolError(error.code, "the drill has failed: \(reason)", hint: error.hint)
+        }
+        try dialogue.print(result: result) {
+            result.text + (answer.map { "The cluster: \($0.summary)\n" } ?? "With --from, no cluster records this.\n")
+        }
+    }
+}

@@ -1,0 +1,168 @@
+import ClusterAPI
+import Common
+import Glibc
+import MySQLClient
+import MySQLWire
+
+/// A MySQL server in the command's own folder. It has no port, runs no events, starts no replication, and ends with the command.
+///
+/// Only the user can reach its socket, so its account has no password. It never waits for the disk: after a crash, the command begins again.
+final class PrivateServer {
+    static let user: String = "kingbus_restore"
+    static let name: String = "the private server"
+    /// The longest path of a Unix socket, in bytes.
+    private static let maxSocketBytes = 107
+
+    let program: ServerProgram
+    let folder: ScratchFolder
+    /// The options of the next start, besides those that it always has.
+    var options: [String] = []
+    private var running: (process: BoundProcess, space: SpaceMonitor)?
+    /// Nil before the first run. Later runs need the keys that it has made.
+    private var launch: PrivateKeyring.Launch?
+
+    init(_ program: ServerProgram, in folder: ScratchFolder) throws(ToolError) {
+        self.program = program
+        self.folder = folder
+        guard socketPath.utf8.count <= Self.maxSocketBytes else {
+            throw ToolError(.failure, "nothing was changed: \(socketPath) is too long for a socket", hint: "name a shorter --temp-dir")
+        }
+    }
+
+    deinit { end() }
+
+    var socketPath: String { "\(folder.path)/sock" }
+    var dataPath: String { "\(folder.path)/data" }
+    var isRunning: Bool { running != nil }
+
+    /// Makes an empty data directory.
+    ///
+    /// - Parameter dataBytes: about how much data it will get.
+    func initialize(forBytes dataBytes: UInt64) throws(ToolError) {
+        let redoBytes = min(max(dataBytes / 4, 32 << 20), 1 << 30)
+        options.append(
+            program.release >= ServerVersion(8, 0, 30)
+                ? "--innodb-redo-log-capacity=\(redoBytes)" : "--innodb-log-file-size=\(redoBytes / 2)")
+        try run(["--initialize-insecure", "--skip-log-bin"])
+        guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("could not make its data directory") }
+        end()
+    }
+
+    /// Starts it, and waits until it has recovered its data.
+    ///
+    /// - Parameters:
+    ///   - dataBytes: about how much data it has or will get.
+    ///   - binlog: the name of a binlog in its data directory, without the number; nil for none.
+    func start(forBytes dataBytes: UInt64, binlog: String? = nil) throws(ToolError) {
+        let poolBytes = max(min(dataBytes, ServerProgram.availableMemory / 4), 128 << 20)
+        let replica = program.release >= ServerVersion(8, 0, 26) ? "replica" : "slave"
+        // A data directory may have the component that refuses an empty password. MySQL 5.7 does not take names with a dot.
+        let passwordRules = program.release.major < 8 ? [] : ["policy", "length", "mixed-case-count", "number-count", "special-char-count"]
+        // Without the grant tables, a server loads neither the plugins nor the events of a backup.
+        try run(
+            [
+                "--skip-grant-tables", "--skip-networking", "--loose-mysqlx=OFF", "--socket=\(socketPath)", "--pid-file=\(folder.path)/pid",
+                "--skip-\(replica)-start", "--relay-log=kingbus-relay", binlog.map { "--log-bin=\($0)" } ?? "--skip-log-bin",
+                "--server-id=1", "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--secure-file-priv=NULL", "--max-allowed-packet=1G",
+                "--sql-mode=NO_DIR_IN_CREATE", "--innodb-buffer-pool-size=\(poolBytes)", "--innodb-buffer-pool-load-at-startup=OFF",
+                "--wait-timeout=31536000",
+            ] + passwordRules.map { "--loose-validate-password.\($0)=0" })
+        while true {
+            if let connection = try? connection() { return try addAccount(try SQLSession(connection, name: Self.name)) }
+            guard running?.process.exitCode == nil else { throw ended("did not start") }
+            usleep(50_000)
+        }
+    }
+
+    /// Ends it as MySQL does, so that its data directory needs no recovery.
+    func shutDown() throws(ToolError) {
+        try connect().rows("SHUTDOWN")
+        guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("did not shut down") }
+        end()
+    }
+
+    func connect() throws(ToolError) -> SQLSession { try SQLSession(try connection(), name: Self.name) }
+
+    /// Lets it run on after the command, with its folder.
+    ///
+    /// - Returns: its process id.
+    func keep() throws(ToolError) -> Int32 {
+        guard let running else { throw ToolError(.failure, "\(Self.name) does not run") }
+        try folder.keep()
+        running.space.end()
+        return running.process.keep()
+    }
+
+    /// The true cause of an error, if the folder is full or the server has ended.
+    func explained(_ error: ToolError) -> ToolError {
+        if running?.space.hasKilled == true || folder.freeBytes < SpaceMonitor.reservedBytes {
+            return ToolError(
+                .failure, "the disk of \(folder.path) is full, so the command has ended \(Self.name)",
+                hint: "name a folder with space for the loaded data and the log with --temp-dir")
+        }
+        return error.message.hasPrefix(Self.name) && error.code == .unreachable ? ended("has ended") : error
+    }
+
+    private func run(_ arguments: [String]) throws(ToolError) {
+        let always = [
+            "--no-defaults", "--datadir=\(dataPath)", "--tmpdir=\(folder.path)", "--innodb-flush-method=nosync", "--innodb-doublewrite=OFF",
+            "--innodb-flush-log-at-trx-commit=0",
+        ]
+        let output = "\(folder.path)/mysqld.log"
+        unlink(output)
+        let launch = try preparedLaunch()
+        // A backup or a statement of the log can name any file, such as a tablespace of production.
+        let temporary = ["tmpdir", "innodb_tmpdir"].compactMap { PrivateKeyring.value(of: $0, in: launch.options) }
+        let process = try BoundProcess(
+            launch.path, always + (geteuid() == 0 ? ["--user=root"] : []) + arguments + options + launch.options,
+            environment: program.environment, output: output,
+            writable: [folder.path] + temporary.flatMap { $0.split(separator: ":").map(String.init) })
+        running = (process, SpaceMonitor(of: folder.path, killing: process.id))
+    }
+
+    private func preparedLaunch() throws(ToolError) -> PrivateKeyring.Launch {
+        if let launch { return launch }
+        let prepared = try PrivateKeyring(folder: folder.path, dataPath: dataPath).prepare(for: program)
+        launch = prepared
+        return prepared
+    }
+
+    private func end() {
+        running?.space.end()
+        running?.process.end()
+        running = nil
+    }
+
+    private func connection() throws(ToolError) -> MySQLConnection {
+        guard let url = try? MySQLURL(parsing: "mysql://\(Self.user)@private-server?ssl-mode=disabled") else {
+            throw ToolError(.failure, "\(Self.name) has no URL")
+        }
+        var options = SQLSession.options
+        options.socketPath = socketPath
+        do { return try MySQLConnection(to: url, password: nil, options: options) } catch {
+            throw ToolError(.unreachable, "\(Self.name): \(error.reason)")
+        }
+    }
+
+    /// The applier needs the grant tables, even for the statements about accounts that it leaves out.
+    private func addAccount(_ session: SQLSession) throws(ToolError) {
+        let account = "\(Self.user)@localhost"
+        for statement in [
+            "SET sql_log_bin = 0", "FLUSH PRIVILEGES", "DROP USER IF EXISTS \(account)", "CREATE USER \(account)",
+            "GRANT ALL ON *.* TO \(account) WITH GRANT OPTION",
+        ] { try session.rows(statement) }
+    }
+
+    private func ended(_ what: String) -> ToolError {
+        let lines = running?.process.lastLines ?? []
+        let errors = lines.filter { $0.contains("[ERROR]") }
+        let reasons = (errors.isEmpty ? Array(lines.suffix(2)) : Array(errors.prefix(3))).map { $0.replacing(/^.*\[ERROR\]\s/, with: "") }
+        let signal = running?.process.exitCode.flatMap { $0 > 128 ? " by the signal \($0 - 128)" : nil } ?? ""
+        return ToolError(
+            .failure, "\(Self.name) (\(program.path)) \(what)\(signal): \(reasons.joined(separator: "; "))",
+            hint: reasons.contains { $0.contains("Permission denied") }
+                ? "it may write only in its folder, so no tablespace or option may name a file outside of it; "
+                    + "if AppArmor or SELinux keep mysqld out of that folder, name another one with --temp-dir"
+                : "name the backup's release with --mysqld; give settings that its data needs, such as a keyring, with --mysqld-option")
+    }
+}

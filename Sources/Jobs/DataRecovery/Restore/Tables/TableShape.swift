@@ -1,0 +1,147 @@
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+
+/// The definition of a table, as far as it is needed to copy and to compare its rows.
+struct TableShape {
+    struct Column: Hashable {
+        /// How a value gets from one server to another without loss.
+        enum Kind: Hashable {
+            /// Its text is exact.
+            case number
+            /// Its own text has only six digits, or a fixed number of decimals.
+            case float
+            /// BIT, ENUM and SET: labels can be alike, or be numbers.
+            case numbered
+            case time
+            case json
+            /// The stored bytes.
+            case bytes
+        }
+
+        let name: String
+        let kind: Kind
+        /// Whether it is a FLOAT.
+        let isShortFloat: Bool
+
+        /// - Parameter type: as `SHOW COLUMNS` prints it.
+        init(name: String, type: String) {
+            self.name = name
+            isShortFloat = type.hasPrefix("float")
+            kind =
+                switch type.prefix(while: \.isLetter) {
+                case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal": .number
+                case "float", "double": .float
+                case "bit", "enum", "set": .numbered
+                case "date", "time", "datetime", "timestamp", "year": .time
+                case "json": .json
+                default: .bytes
+                }
+        }
+
+        var quoted: String { SQLText.identifier(name) }
+
+        /// The expression that reads it for a copy.
+        var copied: String { kind == .float ? "\(quoted) + 0e0" : kind == .numbered ? "CAST(\(quoted) AS UNSIGNED)" : quoted }
+
+        /// An expression that has the same text in the table and in its copy. In JSON, the DECIMAL 2.50 becomes the double 2.5.
+        var compared: String { kind == .float ? copied : kind == .json ? "CAST(CAST(\(quoted) AS CHAR) AS JSON)" : quoted }
+    }
+
+    /// The number of rows and a sum over all stored values, in any order of the rows.
+    struct Checksum: Hashable {
+        let rows: UInt64
+        let sum: String
+    }
+
+    let name: TableName
+    /// Without generated columns.
+    let columns: [Column]
+    /// The clauses of its foreign keys, from `CONSTRAINT` on.
+    let foreignKeys: [String]
+    /// Whether a generated value or an index may depend on the session's time zone.
+    let dependsOnZone: Bool
+    /// `SHOW CREATE TABLE` after the table's name, without foreign keys.
+    private let body: [UInt8]
+
+    init(of name: TableName, in session: SQLSession) throws(ToolError) {
+        self.name = name
+        let all = try session.rows("SHOW COLUMNS FROM \(name.quoted)")
+        columns = all.filter { !$0[5].contains(/(VIRTUAL|STORED) GENERATED/) }.map { Column(name: $0[0], type: $0[1]) }
+        // A default value may have bytes that are not UTF-8.
+        let text = try session.result("SHOW CREATE TABLE \(name.quoted)").rows.first?.last.flatMap(\.self) ?? []
+        let header = "CREATE TABLE \(SQLText.identifier(name.table))".utf8.count
+        var (lines, keys) = ([[UInt8]](), [String]())
+        for line in text.dropFirst(header).split(separator: UInt8(ascii: "\n")) {
+            let key = String(decoding: line, as: UTF8.self).wholeMatch(of: /\s\s(CONSTRAINT `(?:[^`]|``)*` FOREIGN KEY .*?),?/)
+            if let key { keys.append(String(key.1)) } else { lines.append(Array(line)) }
+        }
+        if let end = lines.firstIndex(where: { $0.first == UInt8(ascii: ")") }), end > 0, lines[end - 1].last == UInt8(ascii: ",") {
+            lines[end - 1].removeLast()
+        }
+        body = Array(lines.joined(separator: [UInt8(ascii: "\n")]))
+        foreignKeys = keys
+        let hasExpression = columns.count < all.count || String(decoding: body, as: UTF8.self).contains(/KEY `[^\n]*[(,]\(/)
+        dependsOnZone = hasExpression && all.contains { $0[1].hasPrefix("timestamp") }
+    }
+
+    var columnList: String { columns.map(\.quoted).joined(separator: ", ") }
+
+    /// Its FLOAT columns, each with the table's name.
+    var shortFloats: [String] { columns.filter(\.isShortFloat).map { "\(name.plain).\($0.name)" } }
+
+    /// Its JSON columns with a value that differs from the value of its text, each with the table's name.
+    func inexactJSONColumns(in session: SQLSession) throws(ToolError) -> [String] {
+        var found: [String] = []
+        for column in columns where column.kind == .json {
+            let rows = try session.rows("SELECT 1 FROM \(name.quoted) WHERE \(column.quoted) <> \(column.compared) LIMIT 1")
+            if !rows.isEmpty { found.append("\(name.plain).\(column.name)") }
+        }
+        return found
+    }
+
+    /// A line about the ``shortFloats`` of a dump; empty if there are none.
+    static func note(onRounded columns: [String]) -> String {
+        columns.isEmpty
+            ? "" : "A dump has only six digits of a FLOAT, so values from before the backup may be rounded: \(Wording.list(columns))\n"
+    }
+
+    /// The statement that creates an empty table like it, without foreign keys.
+    func creating(_ copy: TableName) -> [UInt8] { Array("CREATE TABLE \(copy.quoted)".utf8) + body }
+
+    /// - Parameters:
+    ///   - table: this table or a copy.
+    ///   - asDumped: whether a FLOAT counts only with the digits that a dump has.
+    func checksum(of table: TableName, in session: SQLSession, asDumped: Bool = false) throws(ToolError) -> Checksum {
+        let values = columns.map { "IFNULL(CRC32(\(asDumped && $0.isShortFloat ? $0.quoted : $0.compared)), '')" }.joined(separator: ", ")
+        let row = try session.rows("SELECT COUNT(*), IFNULL(SUM(CRC32(CONCAT_WS(',', 0, \(values)))), 0) FROM \(table.quoted)").first
+        guard let row, let count = UInt64(row[0]) else { throw ToolError(.failure, "\(session.name) has not counted \(table.plain)") }
+        return Checksum(rows: count, sum: row[1])
+    }
+
+    /// The statements that compute a copy's generated values again in the server's own zone. Rows are copied in UTC, since other zones
+    /// have hours twice.
+    func recomputing(_ copy: TableName) -> [String] {
+        guard dependsOnZone else { return [] }
+        return ["SET time_zone = @@GLOBAL.time_zone", "ALTER TABLE \(copy.quoted) FORCE, ALGORITHM=COPY", "SET time_zone = '+00:00'"]
+    }
+
+    /// The same for those of some tables that need it; nothing if the server is in UTC.
+    static func recomputing(_ tables: [TableName], in session: SQLSession) throws(ToolError) -> [String] {
+        guard try session.value("SELECT @@system_time_zone") != "UTC" else { return [] }
+        var statements = ["SET foreign_key_checks = 0"]
+        for table in tables { statements += try TableShape(of: table, in: session).recomputing(table) }
+        return statements
+    }
+
+    /// The columns of each unique key, the primary key first. Keys with an expression or a prefix are left out.
+    static func uniqueKeys(of table: TableName, in session: SQLSession) throws(ToolError) -> [[String]] {
+        let parts = try session.rows("SHOW INDEX FROM \(table.quoted)").filter { $0[1] == "0" }
+        var names: [String] = []
+        for part in parts where !names.contains(part[2]) { names.append(part[2]) }
+        return names.map { name in parts.filter { $0[2] == name } }.filter { $0.allSatisfy { !$0[4].isEmpty && $0[7].isEmpty } }
+            .map { $0.map { $0[4] } }
+    }
+}

@@ -1,0 +1,38 @@
+import Glibc
+
+/// The end of a wait for a condition.
+///
+///     let deadline = Deadline(after: .seconds(30))
+///     while try !isReady() {
+///         guard await deadline.pause() else { throw ToolError(.timedOut, "the server is not ready") }
+///     }
+package struct Deadline: Sendable {
+    private let timeout: Duration
+    private let interval: Duration
+    private var end: ContinuousClock.Instant
+
+    /// - Parameter interval: the length of one pause.
+    package init(after timeout: Duration, pollingEvery interval: Duration = .milliseconds(100)) {
+        (self.timeout, self.interval, end) = (timeout, interval, .now + timeout)
+    }
+
+    package var hasPassed: Bool { .now >= end }
+
+    /// Begins the whole time again, for a wait that fails only without progress.
+    package mutating func restart() { end = .now + timeout }
+
+    /// Sleeps until the next attempt.
+    ///
+    /// - Returns: false if the deadline had passed, or the task is cancelled.
+    package func pause() async -> Bool {
+        guard !hasPassed else { return false }
+        return (try? await Task.sleep(for: interval)) != nil
+    }
+
+    /// Like ``pause()``, but blocks the thread.
+    package func pauseThread() -> Bool {
+        guard !hasPassed else { return false }
+        usleep(UInt32(clamping: Int64(interval / .microseconds(1))))
+        return true
+    }
+}

@@ -1,0 +1,167 @@
+import Common
+import Glibc
+import Terminal
+
+/// What a job prints for its user and asks, by the rules of `--dry-run`, `--yes`, `--output` and `--log-level`.
+///
+///     guard try dialogue.allows("Removes the user cdc") else { return }
+package struct Dialogue: Sendable {
+    /// Where text goes, and where answers come from. Tests give their own.
+    package struct Streams: Sendable {
+        var output: @Sendable (String) -> Void
+        var error: @Sendable (String) -> Void
+        /// Returns nil at the end of the input.
+        var readLine: @Sendable () -> String?
+        var canAsk: @Sendable () -> Bool
+
+        /// Those of the process. Nothing stays in a buffer, because the process may be killed later.
+        package static let standard: Streams = Streams(
+            output: { text in
+                TerminalLine.clear()
+                fflush(nil)
+                StandardStreams.write(Array(text.utf8))
+            }, error: { writeToStandardError($0) }, readLine: { Swift.readLine() }, canAsk: { StandardStreams.canAsk })
+    }
+
+    /// The program's name, at the beginning of each log line.
+    private let tool: String
+    private let streams: Streams
+    package let logLevel: LogLevel
+    /// `--dry-run`.
+    package var isDryRun: Bool
+    /// `--yes`.
+    package var isConfirmed: Bool
+    /// The cluster's name, at the beginning of each question; nil for none.
+    package var subject: String?
+    /// Encodes a result for `--output json`; nil if the output is for people.
+    package var encodeJSON: (@Sendable (any Encodable) throws(ToolError) -> [UInt8])?
+
+    package init(
+        tool: String, logLevel: LogLevel = .notice, isDryRun: Bool = false, isConfirmed: Bool = false, streams: Streams = .standard
+    ) {
+        (self.tool, self.logLevel, self.streams) = (tool, logLevel, streams)
+        (self.isDryRun, self.isConfirmed) = (isDryRun, isConfirmed)
+    }
+
+    package var isJSON: Bool { encodeJSON != nil }
+
+    /// Whether a person sees a question and can answer it.
+    package var canAsk: Bool { streams.canAsk() }
+
+    // MARK: - Printing
+
+    /// Prints text on stdout, in any format.
+    package func write(_ text: String) { streams.output(text) }
+
+    /// Prints text on stdout, unless the output is JSON.
+    package func show(text: String) { if !isJSON { write(text) } }
+
+    /// Prints lines on stdout, unless the output is JSON.
+    package func show(_ lines: [String]) { show(text: lines.map { $0 + "\n" }.joined()) }
+
+    /// Prints a result on stdout: as JSON, or as the text for people.
+    package func print(result: some Encodable, text: () -> String) throws(ToolError) {
+        guard let encodeJSON else { return write(text()) }
+        write(String(decoding: try encodeJSON(result), as: UTF8.self) + "\n")
+    }
+
+    /// Prints a warning on stderr, unless the log level hides it.
+    package func warn(_ message: String) { log(.warning, message) }
+
+    /// Prints on stderr what the job is doing, unless the log level hides it.
+    package func report(_ message: String) { log(.notice, message) }
+
+    private func log(_ level: LogLevel, _ message: String) {
+        if LogLevel.allCases.drop(while: { $0 != logLevel }).contains(level) {
+            streams.error("\(tool): \(UsageText.ofProcess.withoutPasswords(message).onOneLine)\n")
+        }
+    }
+
+    // MARK: - Asking
+
+    /// Whether to go on. A dry run prints the change instead.
+    ///
+    /// - Parameters:
+    ///   - change: what the job is about to do, as a sentence without a full stop.
+    ///   - needsYes: false for what a released command did without a question. It asks only on a terminal.
+    /// - Throws: `usage` if `--yes` is needed and missing; `failure` if the user declines.
+    package func allows(_ change: String, needsYes: Bool = true) throws(ToolError) -> Bool {
+        if isDryRun {
+            try print(result: ["would_do": change]) { "would do: \(change.onOneLine)\n" }
+            return false
+        }
+        if try mustAsk(about: change, needsYes: needsYes) { try confirm(change) }
+        return true
+    }
+
+    /// Like ``allows(_:needsYes:)``, for a list with one change in each line. It is printed on stderr, and in a dry run on stdout.
+    package func allows(_ changes: [String], warnings: [String], needsYes: Bool = true) throws(ToolError) -> Bool {
+        let text = (changes + warnings.map { "warning: \($0)" }).map { $0.onOneLine + "\n" }.joined()
+        if isDryRun {
+            try print(result: ["would_do": changes, "warnings": warnings]) { (changes.isEmpty ? "nothing would change\n" : "") + text }
+            return false
+        }
+        let asks = changes.isEmpty ? false : try mustAsk(about: changes.joined(separator: "; "), needsYes: needsYes)
+        // With --output json, stderr has only the error.
+        if !isJSON || canAsk { streams.error(text) }
+        if asks { try confirm("Makes \(changes.count == 1 ? "this change" : "these changes")") }
+        return true
+    }
+
+    /// Asks about something that may be a mistake, such as a time without a zone. With `--yes` or without a terminal, it only warns.
+    ///
+    /// - Parameter warning: a sentence without a full stop; nil for none.
+    /// - Returns: whether a person has answered yes.
+    /// - Throws: `failure` if the user declines.
+    @discardableResult
+    package func confirm(warning: String?) throws(ToolError) -> Bool {
+        guard let warning else { return false }
+        guard canAsk, !isConfirmed else {
+            warn(warning)
+            return false
+        }
+        try confirm(warning)
+        return true
+    }
+
+    /// Prints a sentence, and asks whether to go on. Call it only if ``canAsk``.
+    ///
+    /// - Throws: `failure` unless the answer is yes.
+    package func confirm(_ sentence: String) throws(ToolError) {
+        guard agrees(to: "\(subject.map { "\($0): " } ?? "")\(sentence). Continue?".onOneLine) else {
+            throw ToolError(.failure, "nothing was changed")
+        }
+    }
+
+    /// Whether the user answers yes. Call it only if ``canAsk``.
+    package func agrees(to question: String = "Continue?") -> Bool {
+        ["y", "yes"].contains(answer(to: "\(question) [y/N] ")?.lowercased().filter { !$0.isWhitespace })
+    }
+
+    /// Asks until `parse` accepts the answer. Call it only if ``canAsk``.
+    ///
+    /// - Parameter help: a line that is printed after a wrong answer.
+    /// - Returns: nil at the end of the input.
+    package func ask<Answer>(_ question: String, help: String, parse: (String) -> Answer?) -> Answer? {
+        while let text = answer(to: question) {
+            if let parsed = parse(text) { return parsed }
+            streams.error(help + "\n")
+        }
+        return nil
+    }
+
+    private func mustAsk(about change: String, needsYes: Bool) throws(ToolError) -> Bool {
+        if isConfirmed { return false }
+        if canAsk { return true }
+        guard needsYes else { return false }
+        throw ToolError(
+            .usage, "without a terminal this needs --yes: \(change)", hint: "--dry-run prints what would be done, and changes nothing")
+    }
+
+    private func answer(to question: String) -> String? {
+        streams.error(question)
+        let line = streams.readLine()
+        if line == nil { streams.error("\n") }
+        return line
+    }
+}

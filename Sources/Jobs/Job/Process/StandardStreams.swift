@@ -1,0 +1,27 @@
+import Glibc
+
+/// Stdin, stdout and stderr of the process.
+package enum StandardStreams {
+    /// Whether text on stdout may have colours.
+    package static var showsColour: Bool { isatty(STDOUT_FILENO) == 1 && (getenv("NO_COLOR").map { $0.pointee == 0 } ?? true) }
+
+    /// Whether a person sees a question and can answer it. A job in the background would be stopped when it reads.
+    package static var canAsk: Bool {
+        isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 && [-1, getpgrp()].contains(tcgetpgrp(STDIN_FILENO))
+    }
+
+    /// Writes data to stdout.
+    ///
+    /// - Returns: false if nobody reads it any more, and the rest was dropped.
+    @discardableResult
+    package static func write(_ bytes: [UInt8]) -> Bool {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+            if count < 0, errno == EINTR { continue }
+            if count <= 0 { return false }
+            rest = rest.dropFirst(count)
+        }
+        return true
+    }
+}
