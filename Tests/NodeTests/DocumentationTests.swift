@@ -1,3 +1,4 @@
+import ClusterAPI
 import Foundation
 import LogFormat
 import Testing
@@ -40,6 +41,18 @@ import Testing
 
     @Test func `the reference has every metric, and no other`() throws {
         #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference.md")) == Self.metrics())
+    }
+
+    @Test func `the reference has every error code with its meaning, and no other`() throws {
+        let sections = try Self.read("docs/reference.md").components(separatedBy: "\n## ")
+        let table = sections.first { $0.hasPrefix("Error codes") } ?? ""
+        let source = try Self.read("Sources/Shared/ClusterAPI/Bodies/APIErrorCode.swift")
+        let rows: [String] = try APIErrorCode.allCases.map { code in
+            let meaning = try Self.matches(#"/// (.*)\n +case \#(code)\b"#, in: source).first ?? ""
+            return "| `\(code.rawValue)` | \(meaning) |"
+        }
+        let printed = try Self.matches(#"\n(\| `.*)"#, in: table)
+        #expect(printed.symmetricDifference(rows).sorted() == [])
     }
 
     @Test(arguments: ["packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json"])

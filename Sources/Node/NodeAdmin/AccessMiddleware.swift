@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import Hummingbird
 import Logging
@@ -10,8 +11,10 @@ struct AccessMiddleware: RouterMiddleware {
     private let connections: ConnectionBudget
     private let refusedChanges: RefusedChanges
     /// Probes and the live page need no token, and may use any host name.
-    private static let openPaths = ["/", "/healthz", "/readyz", "/v1/servers/{name}/primary", "/v1/servers/{name}/replica"]
-        .map(AdminPath.init)
+    private static let openPaths = [
+        API.page.path, API.health.path, API.readiness.path, API.primaryCheck.template.path, API.replicaCheck.template.path,
+    ]
+    .map(AdminPath.init)
 
     init(tokens: Reloadable<AdminTokens>, listen: HostPort, connections: ConnectionBudget = AdminLimits.budget(), logger: Logger) {
         refusedChanges = RefusedChanges(logger: logger)
@@ -34,7 +37,7 @@ struct AccessMiddleware: RouterMiddleware {
         if !Self.openPaths.contains(where: { $0.parameters(in: path) != nil }) {
             guard !needsLoopbackHost || Self.isLoopback(host: request.head.authority) else {
                 throw AdminError(
-                    .forbidden, code: "foreign_host", message: "the Host header is not a loopback address",
+                    .forbidden, code: .foreignHost, message: "the Host header is not a loopback address",
                     hint: "use http://127.0.0.1 or http://localhost, or give the node an --admin-token-file")
             }
             let isChange = request.method != .get && request.method != .head

@@ -7,11 +7,11 @@ import NodeBase
 /// Why a request failed, as its sender reads it: `{"error":{"code","message","hint"}}`.
 ///
 /// ```swift
-/// throw AdminError(.conflict, code: "version_mismatch", message: "the upstream is at version 4, not 3", hint: "read it again")
+/// throw AdminError(.conflict, code: .versionMismatch, message: "the upstream is at version 4, not 3", hint: "read it again")
 /// ```
 package struct AdminError: Error, Hashable, Sendable {
     var status: HTTPResponse.Status
-    /// For programs, in snake case; does not change between releases.
+    /// For programs. As a rule, it is the raw value of an ``APIErrorCode``.
     package var code: String
     /// For people: what is wrong, and where.
     package var message: String
@@ -20,19 +20,28 @@ package struct AdminError: Error, Hashable, Sendable {
     /// Headers of the answer, for example `Allow`.
     var headers: HTTPFields
 
-    package init(_ status: HTTPResponse.Status, code: String, message: String, hint: String = "", headers: HTTPFields = [:]) {
+    package init(_ status: HTTPResponse.Status, code: APIErrorCode, message: String, hint: String = "", headers: HTTPFields = [:]) {
+        self.init(status, relayedCode: code.rawValue, message: message, hint: hint)
+        self.headers = headers
+    }
+
+    /// - Parameter code: from another node's answer or from a failure of the upstream. This release may not know it.
+    package init(_ status: HTTPResponse.Status, relayedCode code: String, message: String, hint: String) {
         self.status = status
         self.code = code
         self.message = message
         self.hint = hint
-        self.headers = headers
+        headers = [:]
     }
 
+    /// Whether this is an error with the code.
+    package func has(_ code: APIErrorCode) -> Bool { self.code == code.rawValue }
+
     package static let notFound = AdminError(
-        .notFound, code: "not_found", message: "there is nothing at this path", hint: "GET /v1/openapi.json lists every path")
+        .notFound, code: .notFound, message: "there is nothing at this path", hint: "GET /v1/openapi.json lists every path")
 
     package static let internalError = AdminError(
-        .internalServerError, code: "internal", message: "the request failed inside the node", hint: "the node's log says why")
+        .internalServerError, code: .internalError, message: "the request failed inside the node", hint: "the node's log says why")
 
     /// ``internalError``, after its cause was logged.
     package static func unexpected(_ cause: any Error, _ logger: Logger) -> AdminError {
@@ -44,11 +53,11 @@ package struct AdminError: Error, Hashable, Sendable {
     static func methodNotAllowed(_ allowed: [HTTPRequest.Method]) -> AdminError {
         let list = allowed.map(\.rawValue).joined(separator: ", ")
         return AdminError(
-            .methodNotAllowed, code: "method_not_allowed", message: "this path answers \(list) only", headers: [.allow: list])
+            .methodNotAllowed, code: .methodNotAllowed, message: "this path answers \(list) only", headers: [.allow: list])
     }
 
     package static func badRequest(_ message: String, hint: String = "") -> AdminError {
-        AdminError(.badRequest, code: "bad_request", message: message, hint: hint)
+        AdminError(.badRequest, code: .badRequest, message: message, hint: hint)
     }
 }
 
@@ -82,6 +91,6 @@ extension AdminError {
     /// A password that a client has sent cannot be stored.
     package static func notEncrypted(_ error: NodeError) -> AdminError {
         AdminError(
-            .internalServerError, code: "secret", message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
+            .internalServerError, code: .secret, message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
     }
 }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Hummingbird
 import NodeBase
 
@@ -23,17 +24,17 @@ struct AdminResponder: HTTPResponder {
     private func answer(_ request: Request, _ context: AdminContext) async throws -> Response {
         switch request.uri.path {
         // The page itself shows that the node is starting.
-        case "/", "/healthz":
-            let answer = Response(request.uri.path == "/" ? LivePage.answer : .text("ok\n"))
+        case API.page.path, API.health.path:
+            let answer = Response(request.uri.path == API.page.path ? LivePage.answer : .text("ok\n"))
             return request.method == .head ? answer.createHeadResponse() : answer
-        case "/readyz": throw AdminError(.serviceUnavailable, code: "not_ready", message: phase.value.message)
+        case API.readiness.path: throw AdminError(.serviceUnavailable, code: .notReady, message: phase.value.message)
         default: break
         }
         let end = ContinuousClock.now + Self.timeout
         while operations.value == nil, phase.value.isShort, .now < end { try await Task.sleep(for: Self.pause) }
         guard let operations = operations.value else {
             // This code tells clients to ask another node.
-            throw AdminError(.serviceUnavailable, code: "no_leader", message: phase.value.fullMessage, hint: "Try again in a moment.")
+            throw AdminError(.serviceUnavailable, code: .noLeader, message: phase.value.fullMessage, hint: "Try again in a moment.")
         }
         return try await operations.respond(to: request, context: context)
     }

@@ -1,4 +1,5 @@
 import ClusterAPI
+import HTTPTypes
 import Hummingbird
 import HummingbirdCore
 import NIOCore
@@ -40,11 +41,11 @@ struct AdminRoute: Sendable {
     let path: String
     let summary: String
     /// Nil if there are no parameters besides those in the path and the query.
-    var body: (any RequestParameters.Type)?
+    let body: (any RequestParameters.Type)?
     /// If this is empty, the route ignores all query parameters of a request. Otherwise, it refuses unknown ones.
-    var query: [QueryParameter] = []
+    let query: [QueryParameter]
     /// The status of a successful answer.
-    var success = HTTPResponse.Status.ok
+    let success: HTTPResponse.Status
     /// Whether a follower passes a change on to the leader.
     var isForLeader: Bool = true
     let answer: Answer
@@ -57,45 +58,93 @@ struct AdminRoute: Sendable {
         return route
     }
 
-    /// A request that changes nothing.
-    static func read<Body: Codable & Sendable>(
-        _ path: String, _ summary: String, _ answer: @escaping @Sendable () async throws(AdminError) -> Body
+    /// A route whose operation makes the whole answer.
+    init<Body, Value>(
+        _ route: Route<Body, Value>, _ summary: String, query: [QueryParameter] = [], success: HTTPResponse.Status = .ok, answer: Answer,
+        respond: @escaping @Sendable (AdminRequest) async throws(AdminError) -> AdminAnswer
+    ) {
+        switch route.method {
+        case .get: method = .get
+        case .post: method = .post
+        case .put: method = .put
+        case .delete: method = .delete
+        }
+        path = route.path
+        body = Body.self == NoParameters.self ? nil : Body.self
+        self.summary = summary
+        self.query = query
+        self.success = success
+        self.answer = answer
+        self.respond = respond
+    }
+
+    /// A route that answers in plain text.
+    static func text(
+        _ route: Route<NoParameters, PlainText>, _ summary: String, query: [QueryParameter] = [],
+        respond: @escaping @Sendable (AdminRequest) async throws(AdminError) -> AdminAnswer
     ) -> AdminRoute {
-        AdminRoute(method: .get, path: path, summary: summary, answer: .json(Body.self)) { (_) async throws(AdminError) in
-            try .json(try await answer())
+        AdminRoute(route, summary, query: query, answer: .text, respond: respond)
+    }
+
+    /// A route that answers in JSON. Its operation reads the request itself.
+    static func json<Body, Value: Codable & Sendable>(
+        _ route: Route<Body, Value>, _ summary: String, query: [QueryParameter] = [], success: HTTPResponse.Status = .ok,
+        perform: @escaping @Sendable (AdminRequest) async throws(AdminError) -> Value
+    ) -> AdminRoute {
+        AdminRoute(route, summary, query: query, success: success, answer: .json(Value.self)) { (request) async throws(AdminError) in
+            try .json(try await perform(request), status: success)
+        }
+    }
+
+    /// A request that changes nothing.
+    static func read<Value: Codable & Sendable>(
+        _ route: Route<NoParameters, Value>, _ summary: String,
+        _ perform: @escaping @Sendable () async throws(AdminError) -> Value
+    ) -> AdminRoute {
+        json(route, summary) { (_) async throws(AdminError) in
+            try await perform()
         }
     }
 
     /// A change without parameters.
-    static func change<Body: Codable & Sendable>(
-        _ method: HTTPRequest.Method, _ path: String, _ summary: String,
-        _ perform: @escaping @Sendable () async throws(AdminError) -> Body
+    static func change<Value: Codable & Sendable>(
+        _ route: Route<NoParameters, Value>, _ summary: String,
+        _ perform: @escaping @Sendable () async throws(AdminError) -> Value
     ) -> AdminRoute {
-        AdminRoute(method: method, path: path, summary: summary, answer: .json(Body.self)) { (request) async throws(AdminError) in
+        json(route, summary) { (request) async throws(AdminError) in
             try JSONBody.requireNoParameters(request.body)
-            return try .json(try await perform())
+            return try await perform()
         }
     }
 
     /// A change of the thing that the path's `{name}` identifies.
-    static func change<Body: Codable & Sendable>(
-        _ method: HTTPRequest.Method, _ path: String, _ summary: String,
-        name perform: @escaping @Sendable (String) async throws(AdminError) -> Body
+    static func change<Value: Codable & Sendable>(
+        _ route: ItemRoute<NoParameters, Value>, _ summary: String,
+        name perform: @escaping @Sendable (String) async throws(AdminError) -> Value
     ) -> AdminRoute {
-        AdminRoute(method: method, path: path, summary: summary, answer: .json(Body.self)) { (request) async throws(AdminError) in
+        json(route.template, summary) { (request) async throws(AdminError) in
             try JSONBody.requireNoParameters(request.body)
-            return try .json(try await perform(request["name"]))
+            return try await perform(request["name"])
         }
     }
 
     /// A change whose parameters are in the request's body.
-    static func change<Parameters: RequestParameters, Body: Codable & Sendable>(
-        _ method: HTTPRequest.Method, _ path: String, _ summary: String,
-        body perform: @escaping @Sendable (Parameters) async throws(AdminError) -> Body
+    static func change<Body, Value: Codable & Sendable>(
+        _ route: Route<Body, Value>, _ summary: String,
+        body perform: @escaping @Sendable (Body) async throws(AdminError) -> Value
     ) -> AdminRoute {
-        AdminRoute(method: method, path: path, summary: summary, body: Parameters.self, answer: .json(Body.self)) {
-            (request) async throws(AdminError) in
-            try .json(try await perform(try JSONBody.decode(Parameters.self, from: request.body)))
+        json(route, summary) { (request) async throws(AdminError) in
+            try await perform(try JSONBody.decode(Body.self, from: request.body))
+        }
+    }
+
+    /// A change of the thing that the path's `{name}` identifies, with parameters in the body.
+    static func change<Body, Value: Codable & Sendable>(
+        _ route: ItemRoute<Body, Value>, _ summary: String,
+        nameAndBody perform: @escaping @Sendable (String, Body) async throws(AdminError) -> Value
+    ) -> AdminRoute {
+        json(route.template, summary) { (request) async throws(AdminError) in
+            try await perform(request["name"], try JSONBody.decode(Body.self, from: request.body))
         }
     }
 

@@ -42,7 +42,7 @@ package enum AdminRouter {
             return answer
         }
         guard path.utf8.count <= AdminLimits.maxPathBytes else {
-            throw AdminError(.uriTooLong, code: "path_too_long", message: "the path is longer than \(AdminLimits.maxPathBytes) bytes")
+            throw AdminError(.uriTooLong, code: .pathTooLong, message: "the path is longer than \(AdminLimits.maxPathBytes) bytes")
         }
         let body = try await JSONBody.collect(from: request)
         let origin = ChangeOrigin(request, context)

@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// The copy of the log in S3 or in a folder.
 package protocol ArchiveBackend: Sendable {
@@ -15,18 +14,18 @@ package protocol ArchiveBackend: Sendable {
 extension AdminRoutes {
     static func archive(_ node: any ArchiveBackend) -> [AdminRoute] {
         [
-            .read("/v1/archive", "The archive's settings, what it has, and which nodes reach the store.", node.archiveAnswer),
-            .change(.put, "/v1/archive", "Begins an archive, or changes the settings that are named.", body: node.setArchive),
-            .change(.delete, "/v1/archive", "Stops writing and reading the archive. No object is deleted.", node.turnArchiveOff),
+            .read(API.archive, "The archive's settings, what it has, and which nodes reach the store.", node.archiveAnswer),
+            .change(API.setArchive, "Begins an archive, or changes the settings that are named.", body: node.setArchive),
+            .change(API.turnArchiveOff, "Stops writing and reading the archive. No object is deleted.", node.turnArchiveOff),
             .change(
-                .post, "/v1/archive/resume",
+                API.resumeArchive,
                 "Continues a paused archive in a new timeline.",
                 body: node.resumeArchive),
             .change(
-                .post, "/v1/archive/purge", "Deletes the oldest archived segments, or answers which it would delete.",
+                API.purgeArchive, "Deletes the oldest archived segments, or answers which it would delete.",
                 body: node.purgeArchive),
-            .change(.post, "/v1/archive/verify", "Checks the names and trailers of all archived segments now.", node.verifyArchive),
-            .change(.post, "/v1/archive/accept", "Gives up the segments of one hole, and ends its alert.", body: node.acceptArchiveHole),
+            .change(API.verifyArchive, "Checks the names and trailers of all archived segments now.", node.verifyArchive),
+            .change(API.acceptArchiveHole, "Gives up the segments of one hole, and ends its alert.", body: node.acceptArchiveHole),
         ]
     }
 }

@@ -15,14 +15,12 @@ package protocol BalancersBackend: Sendable {
 extension AdminRoutes {
     static func balancers(_ node: any BalancersBackend) -> [AdminRoute] {
         [
-            AdminRoute(
-                method: .get, path: "/v1/servers/{name}/primary",
-                summary: "Answers 200 if clients should write to this server, otherwise 503 with the reason.", answer: .text
+            AdminRoute.text(
+                API.primaryCheck.template, "Answers 200 if clients should write to this server, otherwise 503 with the reason."
             ) { (request) async throws(AdminError) in probe(node.reasonNotToWrite(to: request["name"])) },
-            AdminRoute(
-                method: .get, path: "/v1/servers/{name}/replica",
-                summary: "Answers 200 if clients can read from this replica, otherwise 503 with the reason.",
-                query: [.init(name: "max_lag", summary: "How far the replica may be behind: seconds, or a text like 1m.")], answer: .text
+            AdminRoute.text(
+                API.replicaCheck.template, "Answers 200 if clients can read from this replica, otherwise 503 with the reason.",
+                query: [.init(name: "max_lag", summary: "How far the replica may be behind: seconds, or a text like 1m.")]
             ) { (request) async throws(AdminError) in
                 let text = request.query["max_lag"]
                 let maxLag = text.flatMap { UInt64($0) ?? QuantityText.seconds($0) }

@@ -11,8 +11,8 @@ package protocol ClusterBackend: Sendable {
 extension AdminRoutes {
     static func cluster(_ node: any ClusterBackend) -> [AdminRoute] {
         [
-            .read("/v1/cluster", "The cluster's UUID and name.", node.clusterAnswer),
-            .change(.put, "/v1/cluster", "Gives the cluster a name, or another one.", body: node.nameCluster),
+            .read(API.cluster, "The cluster's UUID and name.", node.clusterAnswer),
+            .change(API.nameCluster, "Gives the cluster a name, or another one.", body: node.nameCluster),
         ]
     }
 }
@@ -23,7 +23,7 @@ extension ClusterAnswer {
     func check(wanted: String) throws(AdminError) {
         guard wanted != name, wanted != id else { return }
         throw AdminError(
-            .conflict, code: "other_cluster",
+            .conflict, code: .otherCluster,
             message: "this node belongs to the cluster \(shownName), and not to \(wanted.prefix(64))",
             hint: "Correct the addresses." + (name == nil ? " If this is the right cluster, give it its name with kingbus-ctl apply." : ""))
     }

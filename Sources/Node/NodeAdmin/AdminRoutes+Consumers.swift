@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// Named consumers: readers for which the log is kept while they are disconnected.
 package protocol ConsumersBackend: Sendable {
@@ -11,12 +10,12 @@ package protocol ConsumersBackend: Sendable {
 extension AdminRoutes {
     static func consumers(_ node: any ConsumersBackend) -> [AdminRoute] {
         [
-            .read("/v1/consumers", "The readers for which the log is kept while they are disconnected.", node.consumersAnswer),
-            .change(.post, "/v1/consumers", "Keeps the log for a reader, or changes how much of it.", body: node.addConsumer),
+            .read(API.consumers, "The readers for which the log is kept while they are disconnected.", node.consumersAnswer),
+            .change(API.addConsumer, "Keeps the log for a reader, or changes how much of it.", body: node.addConsumer),
             .change(
-                .delete, "/v1/consumers", "Stops keeping the log for a reader.",
+                API.removeConsumerByBody, "Stops keeping the log for a reader.",
                 body: { (removal: ConsumerRemoval) async throws(AdminError) in try await node.removeConsumer(removal.name) }),
-            .change(.delete, "/v1/consumers/{name}", "Stops keeping the log for a reader.", name: node.removeConsumer),
+            .change(API.removeConsumer, "Stops keeping the log for a reader.", name: node.removeConsumer),
         ]
     }
 }

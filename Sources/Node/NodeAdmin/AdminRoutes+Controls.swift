@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// What a person decides about failovers, and what has happened.
 package protocol ControlsBackend: Sendable {
@@ -15,23 +14,22 @@ package protocol ControlsBackend: Sendable {
 extension AdminRoutes {
     static func controls(_ node: any ControlsBackend) -> [AdminRoute] {
         [
-            .read("/v1/failover/settings", "When a primary is replaced automatically.", node.failoverSettingsAnswer),
-            .change(.put, "/v1/failover/settings", "Changes the settings of failover that are named.", body: node.setFailoverSettings),
-            .change(.post, "/v1/failover/hook", "Runs the hook of the node that answers, with the event test.", body: node.testHook).local,
-            .read("/v1/maintenance", "The servers that Kingbus leaves alone for a time.", node.maintenanceAnswer),
+            .read(API.failoverSettings, "When a primary is replaced automatically.", node.failoverSettingsAnswer),
+            .change(API.setFailoverSettings, "Changes the settings of failover that are named.", body: node.setFailoverSettings),
+            .change(API.testHook, "Runs the hook of the node that answers, with the event test.", body: node.testHook).local,
+            .read(API.maintenance, "The servers that Kingbus leaves alone for a time.", node.maintenanceAnswer),
             .change(
-                .put, "/v1/maintenance", "Begins the maintenance of a server or of the cluster, or gives it another end.",
+                API.beginMaintenance, "Begins the maintenance of a server or of the cluster, or gives it another end.",
                 body: node.beginMaintenance),
-            .change(.delete, "/v1/maintenance", "Ends the maintenance of a server or of the cluster.", body: node.endMaintenance),
-            AdminRoute(
-                method: .get, path: "/v1/history", summary: "The last changes of the primary, the servers, the members and the upstream.",
-                query: [.init(name: "limit", summary: "Only this many of the newest events.", type: "integer")],
-                answer: .json(HistoryAnswer.self)
+            .change(API.endMaintenance, "Ends the maintenance of a server or of the cluster.", body: node.endMaintenance),
+            AdminRoute.json(
+                API.history, "The last changes of the primary, the servers, the members and the upstream.",
+                query: [.init(name: "limit", summary: "Only this many of the newest events.", type: "integer")]
             ) { (request) async throws(AdminError) in
                 let text = request.query["limit"]
                 let limit = text.flatMap { UInt64($0) }
                 guard limit != nil || text == nil else { throw .badRequest("\"limit\" is not a whole number, or is negative") }
-                return try .json(HistoryAnswer(events: await node.historyAnswer().events.suffix(Int(clamping: limit ?? .max))))
+                return HistoryAnswer(events: await node.historyAnswer().events.suffix(Int(clamping: limit ?? .max)))
             },
         ]
     }

@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// What drills have proved about the backups of the primary.
 package protocol DrillBackend: Sendable {
@@ -11,10 +10,9 @@ package protocol DrillBackend: Sendable {
 extension AdminRoutes {
     static func drill(_ node: any DrillBackend) -> [AdminRoute] {
         [
-            .read("/v1/drill", "From when to when the data can be recovered, as drills have proved.", node.drillAnswer),
-            .change(.put, "/v1/drill", "Records the result of a drill.", body: node.recordDrill),
-            .change(
-                .delete, "/v1/drill", "Forgets all drills and their interval. The log is no longer kept for a backup.", node.forgetDrills),
+            .read(API.drill, "From when to when the data can be recovered, as drills have proved.", node.drillAnswer),
+            .change(API.recordDrill, "Records the result of a drill.", body: node.recordDrill),
+            .change(API.forgetDrills, "Forgets all drills and their interval. The log is no longer kept for a backup.", node.forgetDrills),
         ]
     }
 }

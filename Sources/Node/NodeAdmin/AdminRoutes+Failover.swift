@@ -13,31 +13,29 @@ package protocol FailoverBackend: Sendable {
 extension AdminRoutes {
     static func failover(_ node: any FailoverBackend) -> [AdminRoute] {
         [
-            AdminRoute(
-                method: .get, path: "/v1/primary", summary: "The server that clients write to.",
+            AdminRoute.json(
+                API.primary, "The server that clients write to.",
                 query: [
                     .init(
                         name: "after", summary: "Waits up to 30 seconds for a primary with a higher epoch than this one.", type: "integer")
-                ], answer: .json(PrimaryAnswer.self)
+                ]
             ) { (request) async throws(AdminError) in
                 let text = request.query["after"]
                 let epoch = text.flatMap { UInt64($0) }
                 guard epoch != nil || text == nil else { throw .badRequest("\"after\" is not an epoch: a whole number, not negative") }
-                return try .json(await node.primaryAnswer(after: epoch))
+                return await node.primaryAnswer(after: epoch)
             },
-            AdminRoute(
-                method: .post, path: "/v1/failover",
-                summary:
-                    "Begins to make another server the primary: the one that is named, or the best one. With dry_run, nothing is changed.",
-                body: FailoverRequest.self,
-                success: .accepted, answer: .json(FailoverAnswer.self)
+            AdminRoute.json(
+                API.changePrimary,
+                "Begins to make another server the primary: the one that is named, or the best one. With dry_run, nothing is changed.",
+                success: .accepted
             ) { (request) async throws(AdminError) in
                 let body = request.body
                 let change = body.readableBytes == 0 ? FailoverRequest() : try JSONBody.decode(FailoverRequest.self, from: body)
-                return try .json(try await node.changePrimary(change), status: .accepted)
+                return try await node.changePrimary(change)
             },
             .change(
-                .put, "/v1/failover", "Sets whether a primary that no longer answers is replaced without being asked to.",
+                API.setFailover, "Sets whether a primary that no longer answers is replaced without being asked to.",
                 body: node.setFailover),
         ]
     }

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import HTTPTypes
 
 /// Questions about this node's log.
 package protocol LogBackend: Sendable {
@@ -13,22 +12,20 @@ package protocol LogBackend: Sendable {
 extension AdminRoutes {
     static func log(_ node: any LogBackend) -> [AdminRoute] {
         [
-            .read("/v1/segments", "The files of this node's log, the oldest first.", node.segmentsAnswer),
+            .read(API.segments, "The files of this node's log, the oldest first.", node.segmentsAnswer),
             locate(node),
-            AdminRoute(
-                method: .get, path: "/v1/entries/{index}", summary: "A committed entry of this node's log, without its events.",
-                answer: .json(EntryAnswer.self)
+            AdminRoute.json(
+                API.entry.template, "A committed entry of this node's log, without its events."
             ) { (request) async throws(AdminError) in
                 guard let index = UInt64(request["index"]) else { throw .badRequest("an entry's index is a whole number, not negative") }
-                return try .json(try await node.entryAnswer(index))
+                return try await node.entryAnswer(index)
             },
         ]
     }
 
     private static func locate(_ node: any LogBackend) -> AdminRoute {
-        AdminRoute(
-            method: .get, path: "/v1/locate",
-            summary: "The transactions on both sides of a cut through the log: at a time, before a GTID, or else at the log's end.",
+        AdminRoute.json(
+            API.locate, "The transactions on both sides of a cut through the log: at a time, before a GTID, or else at the log's end.",
             query: [
                 .init(name: "time", summary: "The cut is before the log's first transaction with this time or a later one: RFC 3339."),
                 .init(name: "microseconds", summary: "The same time, in microseconds since 1970.", type: "integer"),
@@ -36,8 +33,7 @@ extension AdminRoutes {
                 .init(name: "after", summary: "The search for a time begins in the segment in which a dump for this GTID set would begin."),
                 .init(name: "around", summary: "Also list so many transactions on each side of the cut.", type: "integer"),
                 .init(name: "table", summary: "Also list the last transactions before the cut that change this table: DATABASE.TABLE."),
-            ],
-            answer: .json(LocateAnswer.self)
+            ]
         ) { (request) async throws(AdminError) in
             let target = try LocateTarget(query: request.query)
             var held: GTIDSet?
@@ -45,7 +41,7 @@ extension AdminRoutes {
                 guard case .time = target else { throw .badRequest("\"after\" needs a time") }
                 do { held = try GTIDSet(parsing: text) } catch { throw .badRequest("\"after\" is not a GTID set: \(error)") }
             }
-            return try .json(try await node.locate(target, after: held, listing: try LocateListing(query: request.query)))
+            return try await node.locate(target, after: held, listing: try LocateListing(query: request.query))
         }
     }
 }

@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// The cluster's members, and its leader.
 package protocol MembersBackend: Sendable {
@@ -13,14 +12,14 @@ package protocol MembersBackend: Sendable {
 extension AdminRoutes {
     static func members(_ node: any MembersBackend) -> [AdminRoute] {
         [
-            .read("/v1/members", "The cluster's members.", node.membersAnswer),
+            .read(API.members, "The cluster's members.", node.membersAnswer),
             .change(
-                .post, "/v1/members", "Adds a node that has an empty data directory. It votes once its log is complete.",
+                API.addMember, "Adds a node that has an empty data directory. It votes once its log is complete.",
                 body: node.addMember),
-            .change(.delete, "/v1/members/{name}", "Removes a member from the cluster.", name: node.removeMember),
-            .change(.post, "/v1/members/{name}/promote", "Makes a learner whose log is complete a voter.", name: node.promoteMember),
+            .change(API.removeMember, "Removes a member from the cluster.", name: node.removeMember),
+            .change(API.promoteMember, "Makes a learner whose log is complete a voter.", name: node.promoteMember),
             .change(
-                .post, "/v1/leader/transfer",
+                API.transferLeadership,
                 "Makes another member the leader: the one that is named, or the one with the most complete log.",
                 body: node.transferLeadership),
         ]

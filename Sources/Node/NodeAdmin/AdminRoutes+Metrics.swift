@@ -1,3 +1,4 @@
+import ClusterAPI
 import HTTPTypes
 
 /// The measurements of the node.
@@ -7,7 +8,7 @@ package protocol MetricsBackend: Sendable {
 
 extension AdminRoutes {
     static func metrics(_ node: any MetricsBackend) -> AdminRoute {
-        AdminRoute(method: .get, path: "/metrics", summary: "Measurements in Prometheus's text format.", answer: .text) {
+        AdminRoute.text(API.metrics, "Measurements in Prometheus's text format.") {
             (_) async throws(AdminError) in
             var metrics = MetricsWriter()
             node.writeMetrics(&metrics)

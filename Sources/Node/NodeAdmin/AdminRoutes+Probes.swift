@@ -1,3 +1,4 @@
+import ClusterAPI
 import HTTPTypes
 
 /// The health checks of the node itself.
@@ -9,15 +10,14 @@ package protocol ProbesBackend: Sendable {
 extension AdminRoutes {
     static func probes(_ node: any ProbesBackend) -> [AdminRoute] {
         [
-            AdminRoute(method: .get, path: "/healthz", summary: "Answers 200 while the process serves requests.", answer: .text) {
+            AdminRoute.text(API.health, "Answers 200 while the process serves requests.") {
                 (_) async throws(AdminError) in .text("ok\n")
             },
-            AdminRoute(
-                method: .get, path: "/readyz", summary: "Answers 200 if the node can serve replicas, otherwise 503 with the reason.",
-                answer: .text
+            AdminRoute.text(
+                API.readiness, "Answers 200 if the node can serve replicas, otherwise 503 with the reason."
             ) { (_) async throws(AdminError) in
                 if let reason = node.reasonNotReady() {
-                    throw AdminError(.serviceUnavailable, code: "not_ready", message: reason, hint: "GET /v1/status says more")
+                    throw AdminError(.serviceUnavailable, code: .notReady, message: reason, hint: "GET /v1/status says more")
                 }
                 return .text("ok\n")
             },

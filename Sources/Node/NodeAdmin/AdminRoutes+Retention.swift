@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// How much of the log is kept, and for how long.
 package protocol RetentionBackend: Sendable {
@@ -11,10 +10,9 @@ package protocol RetentionBackend: Sendable {
 extension AdminRoutes {
     static func retention(_ node: any RetentionBackend) -> [AdminRoute] {
         [
-            .read("/v1/retention", "How much of the log is kept, for how long, and the size of its files.", node.retentionAnswer),
-            .change(
-                .put, "/v1/retention", "Sets how much of the log is kept, for how long, or the size of its files.", body: node.setRetention),
-            .change(.post, "/v1/purge", "Purges the oldest segments on all nodes, or answers which it would purge.", body: node.purge),
+            .read(API.retention, "How much of the log is kept, for how long, and the size of its files.", node.retentionAnswer),
+            .change(API.setRetention, "Sets how much of the log is kept, for how long, or the size of its files.", body: node.setRetention),
+            .change(API.purge, "Purges the oldest segments on all nodes, or answers which it would purge.", body: node.purge),
         ]
     }
 }

@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// The state of the cluster, as this node sees it.
 package protocol StatusBackend: Sendable {
@@ -12,17 +11,16 @@ package protocol StatusBackend: Sendable {
 extension AdminRoutes {
     static func status(_ node: any StatusBackend) -> [AdminRoute] {
         [
-            .read("/v1/status", "The state of the cluster, as this node sees it.", node.statusAnswer),
-            .read("/v1/replicas", "The connected replicas.", node.replicasAnswer),
-            AdminRoute(
-                method: .get, path: "/v1/samples", summary: "The load and the lags that this node has measured in the last hour.",
-                query: [.init(name: "after", summary: "Only samples after this time, in seconds since 1970.", type: "integer")],
-                answer: .json(SamplesAnswer.self)
+            .read(API.status, "The state of the cluster, as this node sees it.", node.statusAnswer),
+            .read(API.replicas, "The connected replicas.", node.replicasAnswer),
+            AdminRoute.json(
+                API.samples, "The load and the lags that this node has measured in the last hour.",
+                query: [.init(name: "after", summary: "Only samples after this time, in seconds since 1970.", type: "integer")]
             ) { (request) async throws(AdminError) in
                 guard let time = UInt64(request.query["after"] ?? "0") else {
                     throw .badRequest("\"after\" is not a time: whole seconds since 1970")
                 }
-                return try .json(await node.samplesAnswer(after: time))
+                return await node.samplesAnswer(after: time)
             },
         ]
     }

@@ -1,5 +1,4 @@
 import ClusterAPI
-import HTTPTypes
 
 /// The servers that the binlog is read from.
 package protocol UpstreamBackend: Sendable {
@@ -15,21 +14,20 @@ package protocol UpstreamBackend: Sendable {
 extension AdminRoutes {
     static func upstream(_ node: any UpstreamBackend) -> [AdminRoute] {
         [
-            .read("/v1/upstream", "The servers that the binlog is read from.", node.upstreamAnswer),
+            .read(API.upstream, "The servers that the binlog is read from.", node.upstreamAnswer),
             .change(
-                .put, "/v1/upstream",
+                API.setUpstream,
                 "Sets the servers that the binlog is read from. If one is in use and no new one can be, this needs force.",
                 body: node.setUpstream),
             .change(
-                .post, "/v1/upstream/switch",
+                API.switchUpstream,
                 "Reads from another server. If its transactions differ from the log's, this needs force.", body: node.switchUpstream),
-            .change(.post, "/v1/upstream/start", "Starts reading from the upstream.", node.startUpstream),
-            .change(.post, "/v1/upstream/stop", "Stops reading from the upstream.", node.stopUpstream),
+            .change(API.startUpstream, "Starts reading from the upstream.", node.startUpstream),
+            .change(API.stopUpstream, "Stops reading from the upstream.", node.stopUpstream),
             .change(
-                .put, "/v1/upstream/acknowledge", "Decides whether the cluster acknowledges commits, or only listens.",
+                API.setAcknowledging, "Decides whether the cluster acknowledges commits, or only listens.",
                 body: node.setAcknowledging),
-            .change(
-                .post, "/v1/upstream/skip", "Continues without transactions that the upstream has purged.", body: node.skipTransactions),
+            .change(API.skipTransactions, "Continues without transactions that the upstream has purged.", body: node.skipTransactions),
         ]
     }
 }

@@ -1,6 +1,7 @@
+import ClusterAPI
 import HTTPTypes
 
-/// Every path of the API. The types of the backends' methods determine how bodies are read and described.
+/// The operation and the description of each route of ``API``.
 ///
 /// Each group of routes has a file `AdminRoutes+GROUP` with the protocol of its backend. The API may call a backend from any thread, and
 /// several methods at once. The client sees the answers, so they must contain no secrets. Changes answer once they are committed, and succeed
@@ -29,12 +30,12 @@ package struct AdminRoutes: Sendable {
     }
 
     private static let page = AdminRoute(
-        method: .get, path: "/", summary: "A page that shows the cluster live. It needs no token.", answer: .page
+        API.page, "A page that shows the cluster live. It needs no token.", answer: .page
     ) { (_) async throws(AdminError) in LivePage.answer }
 
     /// The routes, followed by the one that describes them and itself.
     private static func described(_ routes: [AdminRoute]) -> [AdminRoute] {
-        let description = AdminRoute(method: .get, path: "/v1/openapi.json", summary: "This description.", answer: .object) {
+        let description = AdminRoute(API.openAPI, "This description.", answer: .object) {
             (_) async throws(AdminError) in try .json(OpenAPIDocument.make(described(routes)))
         }
         return routes + [description]

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import Hummingbird
 import NodeBase
@@ -60,7 +61,7 @@ package struct AdminTokens: Sendable {
         }
         guard isFull || !isChange else {
             throw AdminError(
-                .forbidden, code: "read_only_token", message: "this token may only read", hint: "use the token of --admin-token-file")
+                .forbidden, code: .readOnlyToken, message: "this token may only read", hint: "use the token of --admin-token-file")
         }
         return isFull ? .full : .read
     }
@@ -75,6 +76,6 @@ package struct AdminTokens: Sendable {
 
     private static func unauthorized(_ message: String, _ hint: String) -> AdminError {
         AdminError(
-            .unauthorized, code: "unauthorized", message: message, hint: hint, headers: [.wwwAuthenticate: "Bearer realm=\"kingbus\""])
+            .unauthorized, code: .unauthorized, message: message, hint: hint, headers: [.wwwAuthenticate: "Bearer realm=\"kingbus\""])
     }
 }

@@ -30,7 +30,7 @@ enum JSONBody {
 
     private static var wrongType: AdminError {
         AdminError(
-            .unsupportedMediaType, code: "unsupported_media_type", message: "a change must be sent as application/json",
+            .unsupportedMediaType, code: .unsupportedMediaType, message: "a change must be sent as application/json",
             hint: "add the header Content-Type: application/json")
     }
 
@@ -60,7 +60,7 @@ enum JSONBody {
     }
 
     static var tooLarge: AdminError {
-        AdminError(.contentTooLarge, code: "body_too_large", message: "the body is larger than \(AdminLimits.maxBodyBytes) bytes")
+        AdminError(.contentTooLarge, code: .bodyTooLarge, message: "the body is larger than \(AdminLimits.maxBodyBytes) bytes")
     }
 
     private static func list(_ keys: [String]) -> String { keys.map { "\"\($0)\"" }.joined(separator: ", ") }

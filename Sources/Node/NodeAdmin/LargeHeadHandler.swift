@@ -1,3 +1,4 @@
+import ClusterAPI
 import HTTPTypes
 import NIOCore
 import NIOHTTP1
@@ -32,7 +33,7 @@ final class LargeHeadHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
 extension AdminError {
     fileprivate static let headTooLarge = AdminError(
-        .requestHeaderFieldsTooLarge, code: "head_too_large",
+        .requestHeaderFieldsTooLarge, code: .headTooLarge,
         message:
             "path and headers are larger than \(AdminLimits.maxHeadBytes) bytes, or there are more than \(AdminLimits.maxHeaders) headers")
 }

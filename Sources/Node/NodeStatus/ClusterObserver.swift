@@ -135,7 +135,9 @@ package struct ClusterObserver: Sendable {
             addresses: addresses,
             matches: matches(role, state.membership),
             upstream: UpstreamStatusAnswer(upstream.status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds),
-            alerts: alerts(state),
+            alerts: alerts(state).map {
+                AlertAnswer(code: $0.code, subject: $0.subject ?? identity.name, message: $0.message, hint: $0.hint)
+            },
             replicas: replicaStatuses(state), needs: logNeeds(state))
         report.clock = UnixTime.now.seconds
         let pull = upstream.status
@@ -252,7 +254,7 @@ package struct ClusterObserver: Sendable {
         if upstream.status.fullDisks.contains(.others) {
             alerts.append(
                 AlertAnswer(
-                    code: .diskSpace,
+                    code: .diskSpace, subject: AlertSubject.cluster,
                     message:
                         "reading from the upstream is paused: the disks of so many members are nearly full that no majority could store more",
                     hint: "Free space on their disks; reading then continues by itself."))
@@ -275,7 +277,7 @@ package struct ClusterObserver: Sendable {
                 let member = state.membership.members.first(where: { memberID($0) == unreached.id })
             else { return nil }
             return AlertAnswer(
-                code: .memberOneWay,
+                code: .memberOneWay, subject: member.name,
                 message:
                     "member \(member.name) sends reports, but cannot be reached at \(unreached.address) and gets no events: \(unreached.reason)",
                 hint: "If it has moved, set its new address: kingbus-ctl members add \(member.name) HOST:PORT.")
@@ -288,7 +290,7 @@ package struct ClusterObserver: Sendable {
         let first = state.settings.firstReadable(withLogFrom: local)
         return state.settings.consumers.filter { $0.neededIndex < first }.map { consumer in
             AlertAnswer(
-                code: .consumerPurged,
+                code: .consumerPurged, subject: consumer.name,
                 message:
                     "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it",
                 hint:
@@ -343,7 +345,7 @@ extension AlertAnswer {
     /// The alert of a node that was removed from its cluster.
     package init(removed name: String) {
         self.init(
-            code: .memberRemoved, message: "\(name) was removed from the cluster, and gets no new transactions",
+            code: .memberRemoved, subject: name, message: "\(name) was removed from the cluster, and gets no new transactions",
             hint:
                 "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join. With --rejoin, restart it twice."
         )
@@ -352,7 +354,8 @@ extension AlertAnswer {
     /// - Parameter primary: the name of the registered server that is the upstream; nil if none is registered.
     fileprivate init(_ failure: UpstreamFailure, primary: String?) {
         self.init(
-            code: UpstreamFailure.alertPrefix + failure.code, message: failure.message, hint: primary.map(failure.hint) ?? failure.hint)
+            code: UpstreamFailure.alertPrefix + failure.code, subject: AlertSubject.upstream, message: failure.message,
+            hint: primary.map(failure.hint) ?? failure.hint)
     }
 }
 

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import LogFormat
 import LogStore
@@ -196,7 +197,8 @@ extension Upstream {
             let unwritten = unknown.committed(at: answer.facts.serverUUID)
             guard unwritten.isEmpty else {
                 return UpstreamFailure(
-                    kind: .blocked, code: "not_written", message: "the upstream \(answer.url) has yet to write \(unwritten)",
+                    kind: .blocked, code: APIErrorCode.notWritten.rawValue,
+                    message: "the upstream \(answer.url) has yet to write \(unwritten)",
                     hint: "Its next transactions will have these numbers, and would be missing here. Name only transactions that exist.")
             }
         }
@@ -207,7 +209,8 @@ extension Upstream {
             return answer.facts.version.isEmpty ? answer.failure?.message ?? notPurged : notPurged
         }
         return UpstreamFailure(
-            kind: .blocked, code: "not_purged", message: reasons.isEmpty ? "no upstream is set" : reasons.joined(separator: "; "),
+            kind: .blocked, code: APIErrorCode.notPurged.rawValue,
+            message: reasons.isEmpty ? "no upstream is set" : reasons.joined(separator: "; "),
             hint: "Read from a server that has the transactions, or accept the gap all the same with --force (\"force\": true).")
     }
 }

@@ -33,6 +33,8 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     var isRecalled = false
     /// Whether the server refused the connection instead of greeting it. It does not count that as a failed login.
     var isBeforeGreeting = false
+    /// Whether the login has succeeded, and the account lacks a privilege.
+    var lacksPrivilege = false
 
     /// The alert that reports this failure; nil if the code is not an alert's, or comes from a block that a newer release has stored.
     package var alert: AlertCode? { AlertCode(rawValue: Self.alertPrefix + code) }
@@ -129,11 +131,22 @@ extension UpstreamFailure {
     ///
     /// - Parameter primary: the name of the registered server that is the upstream.
     package func hint(forPrimary primary: String) -> String {
-        guard hint.contains("upstream set") else { return hint }
+        guard advisesUpstreamSet else { return hint }
         guard errant.isEmpty else {
             return "Kingbus repairs \(primary) if it can. If this alert stays, make another server the primary: kingbus-ctl failover"
         }
         return "Correct its URL or password: kingbus-ctl servers add \(primary) URL --password-file FILE"
+    }
+
+    /// Whether the remedy is another URL or password.
+    private var advisesUpstreamSet: Bool {
+        switch alert {
+        case .upstreamFlavour?, .upstreamCandidateAhead?, .upstreamCandidateWaits?, .upstreamOtherTransactions?: true
+        case .upstreamAccessDenied?: !lacksPrivilege
+        case .upstreamSettings?: kind == .blocked
+        case .upstreamErrant?: kind == .barred
+        default: false
+        }
     }
 
     /// Whether a person must do something before it can go on.

@@ -200,9 +200,11 @@ package struct UpstreamPreparation {
                 hint: "Kingbus reads from MySQL; name a MySQL server with kingbus-ctl upstream set.")
         }
         if error.code == .specificAccessDenied || error.code == .accessDenied {
-            return .refused(
+            var failure = UpstreamFailure.refused(
                 .upstreamAccessDenied, "the upstream refuses: \(error.message)",
                 hint: "Grant it there: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO the user of the upstream's URL.")
+            failure.lacksPrivilege = true
+            return failure
         }
         return .retry(.upstreamQueryFailed, "the upstream answered error \(error.code.rawValue): \(error.message)")
     }

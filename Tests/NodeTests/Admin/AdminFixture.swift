@@ -66,7 +66,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
 
     func entryAnswer(_ index: UInt64) throws(AdminError) -> EntryAnswer {
         guard index <= AdminSamples.entry.index else {
-            throw AdminError(.notFound, code: "no_entry", message: "entry \(index) is not committed here")
+            throw AdminError(.notFound, code: .noEntry, message: "entry \(index) is not committed here")
         }
         return AdminSamples.entry
     }
@@ -84,7 +84,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
     }
 
     func removeMember(_ name: String) throws(AdminError) -> MembersAnswer {
-        guard name != "n9" else { throw AdminError(.notFound, code: "unknown_member", message: "the cluster has no member 'n9'") }
+        guard name != "n9" else { throw AdminError(.notFound, code: .unknownMember, message: "the cluster has no member 'n9'") }
         note("remove \(name)")
         return AdminSamples.members
     }
@@ -103,7 +103,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
 
     func setUpstream(_ change: UpstreamChange) throws(AdminError) -> UpstreamAnswer {
         guard change.version?.value ?? 3 == 3 else {
-            throw AdminError(.conflict, code: "version_mismatch", message: "the upstream is at version 3", hint: "read it again")
+            throw AdminError(.conflict, code: .versionMismatch, message: "the upstream is at version 3", hint: "read it again")
         }
         note("set \(change.urls.joined(separator: " ")) \(change.password ?? "kept")\(change.force == true ? " by force" : "")")
         return AdminSamples.upstream

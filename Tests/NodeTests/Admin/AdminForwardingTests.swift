@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import Hummingbird
 import NIOCore
@@ -96,7 +97,7 @@ import Testing
     @Test func `without a leader, the node that received a change refuses it`() async throws {
         let fixture = AdminFixture()
         fixture.follow { _ throws(AdminError) in
-            throw AdminError(.serviceUnavailable, code: "no_leader", message: "there is no leader")
+            throw AdminError(.serviceUnavailable, code: .noLeader, message: "there is no leader")
         }
         #expect(try await fixture.change(.post, "/v1/upstream/stop").failure == "503 no_leader: there is no leader")
     }

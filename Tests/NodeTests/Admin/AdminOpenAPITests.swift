@@ -47,6 +47,13 @@ import Testing
         }
     }
 
+    @Test func `the node reads the name that a client puts into a route`() {
+        let path = API.rejoinServer("a/b {c}?").path
+        #expect(AdminPath(API.rejoinServer.template.path).parameters(in: path) == ["name": "a/b {c}?"])
+        #expect(API.history(limit: 3).path == "/v1/history?limit=3")
+        #expect(API.history(limit: nil).path == "/v1/history")
+    }
+
     @Test(arguments: [
         "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention", "/v1/samples",
         "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",

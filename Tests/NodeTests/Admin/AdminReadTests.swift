@@ -10,7 +10,7 @@ import Testing
         #expect(reply.headers[.cacheControl] == "no-store")
         #expect(
             reply.text == """
-                {"alerts":[{"code":"disk","hint":"h","message":"m"}],"applied_index":41,\
+                {"alerts":[{"code":"disk","hint":"h","message":"m","subject":"n1"}],"applied_index":41,\
                 "archive":{"access_key_id":"k","alerts":[],"archived_gtid_set":null,"bytes":0,"check_age_seconds":1,"check_rate":2,\
                 "deletion_denied":false,"expiry":"e","has_credentials":false,\
                 "holes":[{"accepted":true,"first_index":3,"gtid_set":null,"reason":"r"}],"interval":null,"keys":0,"lag_seconds":null,\

@@ -23,6 +23,7 @@ enum AdminSamples {
         (answer.next, answer.settings, answer.maintenance) = ("db2", failoverSettings, maintenance.maintenance)
         (answer.servers[0].zone, answer.servers[0].isCandidate) = ("east", false)
         answer.servers[0].url = "mysql://k@db1:3306"
+        answer.servers[0].problemCodes = ["advice"]
         return answer
     }()
 
@@ -116,7 +117,8 @@ enum AdminSamples {
 
     private static let plainStatus = StatusAnswer(
         version: "1.0", featureLevel: 1, clusterID: "c1", node: "n1", leader: nil, term: 3, commitIndex: 42, appliedIndex: 41, serverID: 1,
-        serverUUID: "u1", executedGTIDSet: "u:1-5", purgedGTIDSet: "", alerts: [AlertAnswer(code: "disk", message: "m", hint: "h")],
+        serverUUID: "u1", executedGTIDSet: "u:1-5", purgedGTIDSet: "",
+        alerts: [AlertAnswer(code: "disk", subject: "n1", message: "m", hint: "h")],
         members: [
             MemberStatus(
                 name: "n1", role: .leader, reachable: true, matchIndex: 42, appliedIndex: nil, peer: "127.0.0.1:7707",

@@ -101,7 +101,7 @@ import Testing
         #expect(
             alone.alerts.first
                 == AlertAnswer(
-                    code: "no_leader",
+                    code: "no_leader", subject: "cluster",
                     message: "there is no leader, so commits at a semi-synchronous primary wait until a majority of the nodes runs",
                     hint:
                         "A majority of the 3 voters must run: start 1 of n2, n3. If their data is lost, kingbus-ctl recover --help shows how to "

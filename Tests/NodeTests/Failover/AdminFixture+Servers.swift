@@ -15,7 +15,7 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
     }
 
     func removeServer(_ name: String) throws(AdminError) -> ServersAnswer {
-        guard name != "db1" else { throw AdminError(.conflict, code: "is_primary", message: "'db1' is the primary") }
+        guard name != "db1" else { throw AdminError(.conflict, code: .isPrimary, message: "'db1' is the primary") }
         note("remove \(name)")
         return AdminSamples.servers
     }

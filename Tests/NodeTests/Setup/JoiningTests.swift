@@ -33,7 +33,7 @@ import Testing
     @Test func `the cluster's reason for a refusal is reported, and the node may ask again`() async throws {
         let fixture = AdminFixture()
         fixture.follow { _ throws(AdminError) in
-            throw AdminError(.conflict, code: "name_taken", message: "'n4' is a member already", hint: "Remove it first.")
+            throw AdminError(.conflict, code: .nameTaken, message: "'n4' is a member already", hint: "Remove it first.")
         }
         try await fixture.server().whileRunning { bound in
             let error = await #expect(throws: NodeError.self) { try await self.joining("http://\(bound)").ask() }

@@ -37,7 +37,7 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: parent) }
         let fixture = AdminFixture()
         fixture.follow { _ throws(AdminError) in
-            throw AdminError(.conflict, code: MemberChange.notEmptyCode, message: "'n4' belongs to a cluster already", hint: "Empty it.")
+            throw AdminError(.conflict, code: .notEmpty, message: "'n4' belongs to a cluster already", hint: "Empty it.")
         }
         let message = Reloadable<String>("")
         try await fixture.server().whileRunning { bound in

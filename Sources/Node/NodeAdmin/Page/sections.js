@@ -51,14 +51,16 @@ function serverSection({ alerts }) {
   const { servers, primary, next, waits_for: waitsFor } = seen.failover;
   if (!servers.length) return null;
   const heads = [["Name"], ["Role", "wide"], ["Version", "spare"], ["Zone", "spare"], ["Priority", "number spare"], ["Applied lag", "number"]];
-  const isKnown = (name, problem) =>
-    alerts.some(({ message, hint }) => message.includes(name) && `${message}. ${hint}`.includes(problem.replace(/^it /, "")));
+  const isKnown = (name, problem, own) => alerts.some(({ code, subject, message, hint }) => own && subject
+    ? subject === name && code === (own === "primary_read_only" ? "primary_closed" : own)
+    // Fallback for nodes before 0.7.0, which send no subjects and no codes of problems.
+    : message.includes(name) && `${message}. ${hint}`.includes(problem.replace(/^it /, "")));
   const [shown, more] = shortened("servers", servers, MOST_ROWS);
   const rows = shown.map(server => {
     const { name, address, version, zone, priority, choice, problems } = server, [level, state] = serverState(server);
     const isPrimary = name === primary.server, node = readerOf(server)?.node;
     const role = isPrimary ? "primary" : server.role !== "replica" ? "" : joined(node ? `replica at ${node}` : "replica", name === next && "next");
-    const news = problems.filter(problem => !isKnown(name, problem));
+    const news = problems.filter((problem, index) => !isKnown(name, problem, server.problem_codes?.[index]));
     return [
       h("tr", { class: news.length ? "open" : null },
         h("th", { scope: "row" }, name, h("small", {}, address)),

@@ -19,7 +19,7 @@ extension ArchiveAPI {
         try await proposer.change { settings in
             guard settings.archive?.accept(holeAt: index) == true else {
                 throw AdminError(
-                    .conflict, code: "archive_no_hole", message: "the cluster has noted no hole that begins with entry \(index)",
+                    .conflict, code: .archiveNoHole, message: "the cluster has noted no hole that begins with entry \(index)",
                     hint: "kingbus-ctl archive verify lists the holes. All members must run \(FeatureLevel.six.release) or newer.")
             }
         }

@@ -131,19 +131,19 @@ extension ArchiveOrder {
 
 extension AdminError {
     fileprivate init(_ refusal: ArchiveRefusal) {
-        let (status, code): (HTTPResponse.Status, String) =
+        let (status, code): (HTTPResponse.Status, APIErrorCode) =
             switch refusal.code {
-            case .notLeader: (.serviceUnavailable, AdminError.leadershipMoved.code)
-            case .undecided: (.serviceUnavailable, AdminError.undecided.code)
-            case .invalid: (.badRequest, "bad_request")
-            case .changed: (.conflict, "archive_changed")
-            case .off: (.conflict, "archive_off")
-            case .store: (.conflict, "archive_unusable")
-            case .otherCluster: (.conflict, "archive_of_other_cluster")
-            case .incomplete: (.conflict, "archive_incomplete")
-            case .paused: (.conflict, "archive_is_paused")
-            case .notPaused: (.conflict, "archive_not_paused")
-            case .watching: (.conflict, ArchiveRequest.workingCode)
+            case .notLeader: (.serviceUnavailable, .noLeader)
+            case .undecided: (.serviceUnavailable, .undecided)
+            case .invalid: (.badRequest, .badRequest)
+            case .changed: (.conflict, .archiveChanged)
+            case .off: (.conflict, .archiveOff)
+            case .store: (.conflict, .archiveUnusable)
+            case .otherCluster: (.conflict, .archiveOfOtherCluster)
+            case .incomplete: (.conflict, .archiveIncomplete)
+            case .paused: (.conflict, .archiveIsPaused)
+            case .notPaused: (.conflict, .archiveNotPaused)
+            case .watching: (.conflict, .archiveWorking)
             }
         self.init(status, code: code, message: refusal.message, hint: refusal.hint)
     }

@@ -36,7 +36,7 @@ struct ChangeForwarder: LeaderBackend {
         guard !observer.isRemoved() else {
             // With this code, clients ask the next node.
             throw AdminError(
-                .serviceUnavailable, code: "no_leader", message: "\(identity.name) was removed from the cluster, and cannot make changes",
+                .serviceUnavailable, code: .noLeader, message: "\(identity.name) was removed from the cluster, and cannot make changes",
                 hint: "Send the change to a member.")
         }
         var change = change
@@ -44,7 +44,7 @@ struct ChangeForwarder: LeaderBackend {
         if role.isLeader { return nil }
         guard let leader = role.leader else {
             throw AdminError(
-                .serviceUnavailable, code: "no_leader", message: "there is no leader that could make the change",
+                .serviceUnavailable, code: .noLeader, message: "there is no leader that could make the change",
                 hint: "Try again in a moment. GET /v1/status says which nodes are reachable.")
         }
         change.origin?.node = identity.name
@@ -58,17 +58,17 @@ struct ChangeForwarder: LeaderBackend {
             answer = try ForwardedAnswer.decode(try await peers.request(request, of: leader, timeout: Self.forwardTimeout))
         } catch let error as PeerError where error.code == .timeout {
             throw AdminError(
-                .gatewayTimeout, code: "leader_timeout", message: "\(name) has not answered in time",
+                .gatewayTimeout, code: .leaderTimeout, message: "\(name) has not answered in time",
                 hint: "The change may still be made. Check that before you repeat it.")
         } catch let error as PeerError where error.code == .overload && request.count > PeerFrame.maxRequestBytes {
             throw AdminError(
-                .contentTooLarge, code: "body_too_large",
+                .contentTooLarge, code: .bodyTooLarge,
                 message: "the change is too large to be passed on to \(name): \(error.message)", hint: "Send it to the leader.")
         } catch {
             // A leader that removes itself may stop before its answer arrives.
             if let answer = await answerToRemoval(change, from: members) { return try answer.get() }
             throw AdminError(
-                .serviceUnavailable, code: "leader_unreachable", message: "\(name) cannot be reached: \(error)",
+                .serviceUnavailable, code: .leaderUnreachable, message: "\(name) cannot be reached: \(error)",
                 hint: "A new leader will be elected. Check whether the change was made, and try again in a moment.")
         }
         // This node knows the path of the request. If the leader does not know it, the leader runs an older release.
@@ -77,12 +77,12 @@ struct ChangeForwarder: LeaderBackend {
         if let failure, answer.status == .badRequest, isOlder {
             let hint = "\(name) runs an older release, which may not know this: upgrade it, or make an upgraded node the leader"
             throw AdminError(
-                .badRequest, code: failure.code, message: failure.message,
+                .badRequest, relayedCode: failure.code, message: failure.message,
                 hint: failure.hint.isEmpty ? hint : "\(failure.hint); \(hint)")
         }
-        guard failure?.code != AdminError.notFound.code else {
+        guard failure?.code != APIErrorCode.notFound.rawValue else {
             throw AdminError(
-                .conflict, code: "leader_too_old", message: "\(name) runs an older release, which cannot make this change",
+                .conflict, code: .leaderTooOld, message: "\(name) runs an older release, which cannot make this change",
                 hint: "Upgrade it, or make an upgraded node the leader: kingbus-ctl leader transfer NAME.")
         }
         return answer
@@ -90,7 +90,7 @@ struct ChangeForwarder: LeaderBackend {
 
     /// The answer that the leader would have given, if the change removed a member and that member is gone now.
     private func answerToRemoval(_ change: ForwardedChange, from before: Membership) async -> Result<AdminAnswer, AdminError>? {
-        guard change.method == .delete, let name = AdminPath("/v1/members/{name}").parameters(in: change.path)?["name"],
+        guard change.method == .delete, let name = AdminPath(API.removeMember.template.path).parameters(in: change.path)?["name"],
             before.members.contains(where: { $0.name == name })
         else { return nil }
         let deadline = ContinuousClock.now + Self.leaderTimeout

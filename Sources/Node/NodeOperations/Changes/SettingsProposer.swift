@@ -1,3 +1,4 @@
+import ClusterAPI
 import HTTPTypes
 import LogFormat
 import Logging
@@ -49,7 +50,7 @@ package struct SettingsProposer: Sendable {
         } catch { throw .unexpected(error, logger) }
         if case .rejected = outcome, consensus.currentRole.isLeader {
             throw AdminError(
-                .conflict, code: "change_in_progress", message: "the servers have changed in the meantime",
+                .conflict, code: .changeInProgress, message: "the servers have changed in the meantime",
                 hint: "Look at kingbus-ctl servers list, and try again.")
         }
         try AdminError.check(outcome)
@@ -98,11 +99,11 @@ package struct SettingsProposer: Sendable {
 
 extension AdminError {
     static let leadershipMoved = AdminError(
-        .serviceUnavailable, code: "no_leader", message: "this node is no longer the leader",
+        .serviceUnavailable, code: .noLeader, message: "this node is no longer the leader",
         hint: "Check whether the change was made, and try again in a moment.")
 
     static let undecided = AdminError(
-        .serviceUnavailable, code: "undecided", message: "no majority has stored the change in time; it may still be made, or be lost",
+        .serviceUnavailable, code: .undecided, message: "no majority has stored the change in time; it may still be made, or be lost",
         hint: "kingbus-ctl status shows which members are reachable. Check whether the change was made before you try again.")
 
     /// Throws unless a change is committed.
@@ -119,13 +120,13 @@ extension AdminError {
         switch error {
         case .changeInProgress:
             self = AdminError(
-                .conflict, code: "change_in_progress", message: "another change of the members is in progress",
+                .conflict, code: .changeInProgress, message: "another change of the members is in progress",
                 hint: "Try again in a moment."
             )
         case .notLeader, .isTransferring: self = .leadershipMoved
         case .illegalConfiguration, .notAVoter:
             self = AdminError(
-                .conflict, code: "illegal_change", message: "this change would leave no member that votes",
+                .conflict, code: .illegalChange, message: "this change would leave no member that votes",
                 hint: "Add another member first, and wait until it votes.")
         }
     }
@@ -135,7 +136,7 @@ extension AdminError {
     /// - Parameter obstacles: see ``ClusterView/obstacles(to:)``. If it is empty, the feature level is about to rise.
     init(_ error: ClusterSettings.LevelError, _ obstacles: [String]) {
         self.init(
-            .conflict, code: "members_too_old", message: "\(([error.description] + obstacles).joined(separator: "; "))",
+            .conflict, code: .membersTooOld, message: "\(([error.description] + obstacles).joined(separator: "; "))",
             hint: obstacles.isEmpty
                 ? "All members support it now. Try again in a second." : "Upgrade or start these members one at a time, and try again.")
     }

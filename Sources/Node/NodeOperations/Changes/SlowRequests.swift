@@ -40,7 +40,7 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
                 requests.withLock { $0[request] = .done(result, at: .now) }
             }.detach()
         }
-        return try await result(of: request, code: ArchiveRequest.workingCode, "the leader still waits for the archive's store")
+        return try await result(of: request, code: .archiveWorking, "the leader still waits for the archive's store")
     }
 
     /// Like ``perform(_:_:)``, for changes at MySQL servers. Only one runs at a time: a second one would end the session of the first, perhaps
@@ -56,13 +56,13 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
                 requests.withLock { $0[request] = .done(result, at: .now) }
             }
         }
-        return try await result(of: request, code: HandoverAnswer.workingCode, "the leader still changes a MySQL server")
+        return try await result(of: request, code: .handoverWorking, "the leader still changes a MySQL server")
     }
 
     /// Whether a request is being carried out.
     var isWorking: Bool { requests.withLock { $0.values.contains(where: \.isRunning) } }
 
-    private func result(of request: Request, code: String, _ message: String) async throws(AdminError) -> Answer {
+    private func result(of request: Request, code: APIErrorCode, _ message: String) async throws(AdminError) -> Answer {
         let deadline = ContinuousClock.now + answerTime
         while .now < deadline, !Task.isCancelled {
             if let result = takeResult(of: request) { return try result.get() }
@@ -80,7 +80,7 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
             if isAlone { requests = [:] }
             guard requests.count < Self.maxRunning else {
                 throw AdminError(
-                    .tooManyRequests, code: "too_many_requests", message: "\(requests.count) other requests wait for the archive's store",
+                    .tooManyRequests, code: .tooManyRequests, message: "\(requests.count) other requests wait for the archive's store",
                     hint: "Try again in a minute.")
             }
             requests[request] = .running

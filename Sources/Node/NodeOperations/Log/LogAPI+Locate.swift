@@ -28,17 +28,17 @@ extension LogAPI {
             throw error
         } catch is CutSearch.Interruption {
             throw AdminError(
-                .serviceUnavailable, code: AdminClient.searchingReason, message: "the node is still making the time index of its log",
+                .serviceUnavailable, code: .stillSearching, message: "the node is still making the time index of its log",
                 hint: "Ask again. The search continues where it has stopped.")
         } catch let error as ArchiveError {
             archiveOpener.damage.note(error)
             throw AdminError(
-                .badGateway, code: "archive_unreadable", message: "the archive cannot be searched: \(error)",
+                .badGateway, code: .archiveUnreadable, message: "the archive cannot be searched: \(error)",
                 hint: "To search only the node's log for a time, give --after with the GTIDs before one of its segments.")
         } catch {
             log.catalog.suspect(error)
             throw AdminError(
-                .internalServerError, code: "unreadable", message: "the log cannot be searched: \(error)",
+                .internalServerError, code: .unreadable, message: "the log cannot be searched: \(error)",
                 hint: "Ask another node. The alerts of kingbus-ctl status say what to do.")
         }
     }
@@ -56,12 +56,12 @@ extension LocateAnswer {
         case .gtid(let gtid):
             guard !search.purged.contains(gtid) else {
                 throw AdminError(
-                    .gone, code: "gtid_purged", message: "\(gtid) is purged, or is from before the log began",
+                    .gone, code: .gtidPurged, message: "\(gtid) is purged, or is from before the log began",
                     hint: "The status of the cluster shows all purged transactions.")
             }
             guard let found = try search.cut(before: gtid) else {
                 throw AdminError(
-                    .notFound, code: "gtid_unknown", message: "\(gtid) is not in the log",
+                    .notFound, code: .gtidUnknown, message: "\(gtid) is not in the log",
                     hint: "The status of the cluster shows the transactions that it has.")
             }
             cut = found

@@ -49,18 +49,18 @@ extension SegmentCatalog {
     func entryAnswer(_ index: UInt64, applied: UInt64) throws(AdminError) -> EntryAnswer {
         guard index > 0, index <= applied else {
             throw AdminError(
-                .notFound, code: "no_entry", message: "entry \(index) is not committed here",
+                .notFound, code: .noEntry, message: "entry \(index) is not committed here",
                 hint: "This node has applied the entries up to \(applied).")
         }
         guard let segment = segment(holding: index) else {
             throw AdminError(
-                .gone, code: "purged", message: "entry \(index) is purged here",
+                .gone, code: .purged, message: "entry \(index) is purged here",
                 hint: "The first entry that is left is \(segments().first?.firstIndex ?? 0).")
         }
         let header: EntryHeader?
         do throws(LogError) { header = try segment.header(of: index) } catch {
             throw AdminError(
-                .internalServerError, code: "unreadable", message: "entry \(index) cannot be read: \(error)",
+                .internalServerError, code: .unreadable, message: "entry \(index) cannot be read: \(error)",
                 hint: "Run binlog-inspect --verify on this node's data directory.")
         }
         guard let header else { throw .internalError }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import HTTPTypes
 import LogFormat
 import NodeAdmin
@@ -13,7 +14,7 @@ package enum MemberChange {
     static func adding(_ name: String, _ hello: PeerHello, at peer: String, to membership: Membership) throws(AdminError) -> Membership? {
         guard hello.name == name else {
             throw AdminError(
-                .conflict, code: "other_name", message: "the --name of the node at \(peer) is '\(hello.name)', not '\(name)'",
+                .conflict, code: .otherName, message: "the --name of the node at \(peer) is '\(hello.name)', not '\(name)'",
                 hint: "Add it as \(hello.name), or start it with --name \(name).")
         }
         var next = membership
@@ -26,13 +27,13 @@ package enum MemberChange {
                 return next == membership ? nil : next
             }
             throw AdminError(
-                .conflict, code: "name_taken", message: "'\(name)' is a member already, with another data directory",
+                .conflict, code: .nameTaken, message: "'\(name)' is a member already, with another data directory",
                 hint: "Remove it first: kingbus-ctl members remove \(name). Then add it again.")
         }
         // After --force-new-cluster, logs with one cluster id can have different entries with the same index and term. Raft cannot see that.
         guard hello.clusterID == nil else {
             throw AdminError(
-                .conflict, code: notEmptyCode, message: "'\(name)' at \(peer) belongs to a cluster already",
+                .conflict, code: .notEmpty, message: "'\(name)' at \(peer) belongs to a cluster already",
                 hint: "Stop it, empty its data directory, and start it again.")
         }
         next.members.append(
@@ -55,7 +56,7 @@ package enum MemberChange {
         else { return nil }
         guard !isReachable(member) else {
             throw AdminError(
-                .conflict, code: "name_taken", message: "'\(member.name)' has just reported to the leader with another data directory",
+                .conflict, code: .nameTaken, message: "'\(member.name)' has just reported to the leader with another data directory",
                 hint: "It is replaced once it has been silent for some seconds.")
         }
         return try removing(member.name, from: membership, isReachable: isReachable, hasCaughtUp: { _ in false })
@@ -74,7 +75,7 @@ package enum MemberChange {
         let voters = next.members.filter { $0.role == .voter }
         guard !voters.isEmpty else {
             throw AdminError(
-                .conflict, code: "last_voter", message: "'\(name)' is the last voter, and the cluster cannot exist without one",
+                .conflict, code: .lastVoter, message: "'\(name)' is the last voter, and the cluster cannot exist without one",
                 hint: "Add another member first, and wait until it votes.")
         }
         // An unreachable voter does not help to commit anything, so nothing is lost without it.
@@ -83,7 +84,7 @@ package enum MemberChange {
         guard 2 * (voters.count - missing.count) > voters.count else {
             let names = missing.map(\.name).joined(separator: ", ")
             throw AdminError(
-                .conflict, code: "no_majority",
+                .conflict, code: .noMajority,
                 message: "without '\(name)' there would be no majority of reachable voters: \(names) cannot be reached",
                 hint: "Start \(names), or remove them first.")
         }
@@ -129,32 +130,31 @@ package enum MemberChange {
         let member = try find(name, in: membership)
         guard member.role == .voter else {
             throw AdminError(
-                .conflict, code: "not_a_voter", message: "'\(name)' does not vote, so it cannot lead",
+                .conflict, code: .notAVoter, message: "'\(name)' does not vote, so it cannot lead",
                 hint: "It will vote by itself once its log is complete.")
         }
         guard name == leader || isReachable(member) else {
             throw AdminError(
-                .conflict, code: "member_unreachable", message: "'\(name)' is not reachable, so it cannot lead",
+                .conflict, code: .memberUnreachable, message: "'\(name)' is not reachable, so it cannot lead",
                 hint: "Check that kingbus-node runs there.")
         }
         return member
     }
 
     package static let notEmptyCode = "not_empty"
-    static let notCaughtUpCode = "not_caught_up"
 
     private static func notCaughtUp(_ message: String, hint: String) -> AdminError {
-        AdminError(.conflict, code: notCaughtUpCode, message: message, hint: hint)
+        AdminError(.conflict, code: .notCaughtUp, message: message, hint: hint)
     }
 
     static let noSuccessor = AdminError(
-        .conflict, code: "not_a_voter", message: "there is no other voter that could lead",
+        .conflict, code: .notAVoter, message: "there is no other voter that could lead",
         hint: "Add a node: kingbus-ctl members add.")
 
     private static func find(_ name: String, in membership: Membership) throws(AdminError) -> Member {
         if let member = membership.members.first(where: { $0.name == name }) { return member }
         throw AdminError(
-            .notFound, code: "unknown_member", message: "the cluster has no member '\(name)'",
+            .notFound, code: .unknownMember, message: "the cluster has no member '\(name)'",
             hint: "The members are \(membership.members.map(\.name).joined(separator: ", ")).")
     }
 }

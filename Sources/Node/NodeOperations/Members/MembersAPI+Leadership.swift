@@ -40,7 +40,7 @@ extension MembersAPI {
             return LeaderAnswer(leader: name, term: term)
         case .reverted:
             throw AdminError(
-                .gatewayTimeout, code: "transfer_failed",
+                .gatewayTimeout, code: .transferFailed,
                 message: "\(target.map { "'\($0.name)'" } ?? "no other member") did not take over in time; '\(identity.name)' still leads",
                 hint: "kingbus-ctl members list shows which members are reachable, and how complete their logs are.")
         case .unknown: throw .leadershipMoved

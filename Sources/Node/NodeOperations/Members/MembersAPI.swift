@@ -87,7 +87,7 @@ struct MembersAPI: MembersBackend {
         while !peers.reachable.contains(member), .now < end, !Task.isCancelled {
             if let refusal = peers.refusals.first(where: { $0.name == name && $0.code == PeerError.Code.notFounded.rawValue }) {
                 throw AdminError(
-                    .conflict, code: "node_refused", message: "'\(name)' is added, but refuses the cluster's log: \(refusal.message)",
+                    .conflict, code: .nodeRefused, message: "'\(name)' is added, but refuses the cluster's log: \(refusal.message)",
                     hint: committed.snapshot.state.settings.featureLevel.beginningHint)
             }
             try? await Task.sleep(for: .milliseconds(20))
@@ -103,11 +103,11 @@ struct MembersAPI: MembersBackend {
             switch error.code {
             case .unreachable, .timeout, .foreign, .overload:
                 throw AdminError(
-                    .serviceUnavailable, code: "node_unreachable", message: "'\(name)' does not answer at \(address): \(error.message)",
+                    .serviceUnavailable, code: .nodeUnreachable, message: "'\(name)' does not answer at \(address): \(error.message)",
                     hint: "Start kingbus-node --name \(name) there with an empty data directory. With --join it adds itself.")
             default:
                 throw AdminError(
-                    .conflict, code: "node_refused", message: "'\(name)' at \(address) cannot be added: \(error.message)",
+                    .conflict, code: .nodeRefused, message: "'\(name)' at \(address) cannot be added: \(error.message)",
                     hint: "It must have an empty data directory, and run the same release as this node.")
             }
         } catch {
@@ -133,7 +133,7 @@ struct MembersAPI: MembersBackend {
         let end = ContinuousClock.now + Self.catchUpTimeout
         while true {
             do throws(AdminError) { return try await tryToChangeMembership(change) } catch {
-                guard error.code == MemberChange.notCaughtUpCode, .now < end, !Task.isCancelled else { throw error }
+                guard error.has(.notCaughtUp), .now < end, !Task.isCancelled else { throw error }
             }
             try? await Task.sleep(for: .milliseconds(50))
         }
@@ -179,7 +179,7 @@ extension Membership {
     func checkGrowth(to next: Membership?) throws(AdminError) {
         guard let next, next.members.count > members.count, members.count >= Self.maxMembers else { return }
         throw AdminError(
-            .conflict, code: "too_many_members",
+            .conflict, code: .tooManyMembers,
             message: "the cluster has \(members.count) members already, and at most \(Self.maxMembers) are possible",
             hint: "Remove one first: kingbus-ctl members remove NAME.")
     }

@@ -42,7 +42,7 @@ extension ClusterSettings {
         try Self.checkNew(name: addition.name, of: "consumer")
         guard consumers.count < Self.maxConsumers else {
             throw AdminError(
-                .conflict, code: "too_many_consumers",
+                .conflict, code: .tooManyConsumers,
                 message: "there are \(consumers.count) consumers already, and no more are possible",
                 hint: "Remove one with kingbus-ctl consumers remove.")
         }

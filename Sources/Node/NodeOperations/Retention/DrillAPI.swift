@@ -83,7 +83,7 @@ extension DrillRecord {
 
     private static func otherCluster(_ reason: String) -> AdminError {
         AdminError(
-            .conflict, code: "other_cluster", message: "the drill is not about this cluster: \(reason)",
+            .conflict, code: .otherCluster, message: "the drill is not about this cluster: \(reason)",
             hint: "Check that the backup is from this cluster's primary, or from a replica without errant transactions.")
     }
 

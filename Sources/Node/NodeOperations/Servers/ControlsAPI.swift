@@ -83,7 +83,7 @@ extension FailoverSettings {
         let server = request.server ?? ""
         if let present = maintenance(of: server, at: now), present.until > now + seconds, present.author != Self.word(author) {
             throw AdminError(
-                .conflict, code: "maintenance_exists",
+                .conflict, code: .maintenanceExists,
                 message:
                     "\(present.subject) is in maintenance until \(UnixTime.text(present.until)) by \(present.author): \(present.reason)",
                 hint: "To shorten the maintenance of another person, end it first with kingbus-ctl maintenance off.")

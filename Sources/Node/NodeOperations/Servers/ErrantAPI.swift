@@ -43,7 +43,7 @@ struct ErrantAPI: ErrantBackend {
         var covered = GTIDSet()
         do throws(NodeError) { if !errant.gtids.isEmpty { covered = try await failover.cover(errant.gtids, at: primary) } } catch {
             throw AdminError(
-                .conflict, code: "server_refuses", message: "\(primary.name) has not committed all empty transactions: \(error)",
+                .conflict, code: .serverRefuses, message: "\(primary.name) has not committed all empty transactions: \(error)",
                 hint: "kingbus-ctl servers errant \(name) shows what is left.")
         }
         if !covered.isEmpty {
@@ -71,7 +71,7 @@ struct ErrantAPI: ErrantBackend {
         let settings = committed.snapshot.state.settings.failover
         guard let server = settings[name] else { throw .unknownServer(name) }
         guard settings.openPrimary?.name != name else {
-            throw AdminError(.conflict, code: "is_primary", message: "'\(name)' is the primary, so all servers get its transactions")
+            throw AdminError(.conflict, code: .isPrimary, message: "'\(name)' is the primary, so all servers get its transactions")
         }
         return server
     }
@@ -81,7 +81,7 @@ struct ErrantAPI: ErrantBackend {
     ) async throws(AdminError) -> ErrantTransactions {
         do throws(NodeError) { return try await failover.errantTransactions(of: server, among: among, readingTime: readingTime) } catch {
             throw AdminError(
-                .conflict, code: "server_unreachable", message: "\(server.name) cannot be asked for its transactions: \(error)",
+                .conflict, code: .serverUnreachable, message: "\(server.name) cannot be asked for its transactions: \(error)",
                 hint: "kingbus-ctl servers list shows its problems.")
         }
     }
@@ -93,7 +93,7 @@ struct ErrantAPI: ErrantBackend {
         ].compactMap(\.self)
         guard !reasons.isEmpty else { return }
         throw AdminError(
-            .conflict, code: "changes_data",
+            .conflict, code: .changesData,
             message: "the data of \(name) may differ from that of the primary: \(reasons.joined(separator: "; "))",
             hint: "Add --force to accept the difference, also if \(name) becomes the primary. "
                 + "If \(name) has applied nothing since, Kingbus can undo the transactions: kingbus-ctl servers rejoin \(name).")
@@ -108,13 +108,13 @@ extension ServerOverview {
         let name = server.name
         guard [.member, .held].contains(server.standing) else {
             throw AdminError(
-                .conflict, code: "change_in_progress", message: "\(name) was the primary, and Kingbus undoes what only it has",
+                .conflict, code: .changeInProgress, message: "\(name) was the primary, and Kingbus undoes what only it has",
                 hint: "kingbus-ctl servers list shows how far that is.")
         }
         // Its clients may take it for the primary. An adoption would then leave out the covered transactions.
         guard view.facts[name]?.isReadOnly != false else {
             throw AdminError(
-                .conflict, code: "server_writable", message: "\(name) accepts writes",
+                .conflict, code: .serverWritable, message: "\(name) accepts writes",
                 hint: "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). "
                     + "Run on \(name): SET GLOBAL super_read_only = ON.")
         }
@@ -122,7 +122,7 @@ extension ServerOverview {
             view.isPulling
         else {
             throw AdminError(
-                .conflict, code: "no_primary", message: "no primary can commit the empty transactions now",
+                .conflict, code: .noPrimary, message: "no primary can commit the empty transactions now",
                 hint: "kingbus-ctl status shows why.")
         }
         return primary

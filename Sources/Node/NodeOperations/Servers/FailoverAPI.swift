@@ -37,7 +37,7 @@ struct FailoverAPI: FailoverBackend {
         if let epoch = request.epoch?.value, epoch != primary.epoch {
             guard epoch &+ 1 == primary.epoch else {
                 throw AdminError(
-                    .conflict, code: "version_mismatch", message: "the primary has the epoch \(primary.epoch), not \(epoch)",
+                    .conflict, code: .versionMismatch, message: "the primary has the epoch \(primary.epoch), not \(epoch)",
                     hint: "It was replaced in the meantime. Check whether it has to be replaced again.")
             }
             return FailoverAnswer(epoch: epoch)

@@ -83,10 +83,10 @@ struct ServerAdmission: Sendable {
     static func checkVersion(_ text: String) throws(AdminError) {
         let version = ServerVersion(parsing: text)
         guard !version.isMariaDB else {
-            throw .notAdded("mariadb", "it is a MariaDB server", hint: "Only MySQL servers can be registered.")
+            throw .notAdded(.mariaDB, "it is a MariaDB server", hint: "Only MySQL servers can be registered.")
         }
         guard version >= minVersion else {
-            throw .notAdded("server_version", "it runs MySQL \(text)", hint: "MySQL 8.0.26 or newer is needed.")
+            throw .notAdded(.serverVersion, "it runs MySQL \(text)", hint: "MySQL 8.0.26 or newer is needed.")
         }
     }
 
@@ -104,7 +104,7 @@ struct ServerAdmission: Sendable {
                 !settings.failover.servers.isEmpty
                 ? "Let it replicate from the cluster: kingbus-ctl servers add does that with --yes."
                 : "Add the primary first. If this is the primary, remove its replication: STOP REPLICA; RESET REPLICA ALL."
-            throw .notAdded("other_source", "it replicates from \(channel.source), and not from the cluster", hint: hint)
+            throw .notAdded(.otherSource, "it replicates from \(channel.source), and not from the cluster", hint: hint)
         }
         // The primary's newest transactions are still on their way.
         guard known == nil, !settings.failover.servers.isEmpty else { return }
@@ -112,7 +112,7 @@ struct ServerAdmission: Sendable {
         guard surplus.isEmpty else {
             let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
             throw .notAdded(
-                "own_transactions",
+                .ownTransactions,
                 "it has transactions that the cluster does not have: \(surplus.brief)",
                 hint: isOwn
                     ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. The option --clone does that. "
@@ -130,7 +130,7 @@ struct ServerAdmission: Sendable {
         let becomesCandidate = isFirst || server.priority > 0 && known?.priority ?? 0 == 0
         var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
         if let other = obstacles.first(where: { $0.name == "channels" }) {
-            throw .notAdded("other_channel", other.problem, hint: other.remedy.hint(at: nil))
+            throw .notAdded(.otherChannel, other.problem, hint: other.remedy.hint(at: nil))
         }
         if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
             obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))
@@ -139,7 +139,7 @@ struct ServerAdmission: Sendable {
             let isFit =
                 facts.findings(for: .registered, .obstacle).isEmpty && !isFirst && !facts.obstacles.isEmpty
             throw .notAdded(
-                "server_settings", "it could not become the primary: \(obstacles.problems)",
+                .serverSettings, "it could not become the primary: \(obstacles.problems)",
                 hint: obstacles.hint(at: nil) + (isFit ? " If it is never to be the primary, add it with --priority 0." : ""))
         }
     }
@@ -151,27 +151,27 @@ struct ServerAdmission: Sendable {
         let failover = settings.failover
         if let known = failover[server.name], known.serverUUID != serverUUID {
             throw .notAdded(
-                "server_exists", "'\(server.name)' is another server, with the server_uuid \(known.serverUUID)",
+                .serverExists, "'\(server.name)' is another server, with the server_uuid \(known.serverUUID)",
                 hint: "Choose another name, or remove that one first: kingbus-ctl servers remove \(server.name). "
                     + "With --clone, this server takes its place.")
         }
         for other in failover.servers where other.name != server.name {
             guard other.serverUUID != serverUUID, other.address != server.address else {
                 throw .notAdded(
-                    "server_exists", "it is registered as '\(other.name)' already",
+                    .serverExists, "it is registered as '\(other.name)' already",
                     hint: "If it is another server, it must have its own address and server_uuid (the file auto.cnf in its data directory)."
                 )
             }
         }
         guard failover[server.name] != nil || failover.servers.count < FailoverSettings.maxServers else {
             throw .notAdded(
-                "too_many_servers", "there are \(failover.servers.count) already", hint: "Remove one with kingbus-ctl servers remove.")
+                .tooManyServers, "there are \(failover.servers.count) already", hint: "Remove one with kingbus-ctl servers remove.")
         }
         guard failover.servers.isEmpty, !settings.upstream.urls.isEmpty else { return }
         let addresses = settings.upstream.urls.compactMap { (try? MySQLURL(parsing: $0))?.address }
         guard sourceUUID.isEmpty ? addresses.contains(server.address) : sourceUUID == serverUUID else {
             throw .notAdded(
-                "not_upstream", "the first server must be the one that the cluster reads from now (\(addresses.joined(separator: ", ")))",
+                .notUpstream, "the first server must be the one that the cluster reads from now (\(addresses.joined(separator: ", ")))",
                 hint: "Add that one first. If this is the right one, read from it first: kingbus-ctl upstream switch URL")
         }
     }
@@ -250,7 +250,7 @@ extension MySQLURL {
 
 extension AdminError {
     /// A server is not registered.
-    static func notAdded(_ code: String, _ reason: String, hint: String) -> AdminError {
+    static func notAdded(_ code: APIErrorCode, _ reason: String, hint: String) -> AdminError {
         AdminError(.conflict, code: code, message: "the server was not added: \(reason)", hint: hint)
     }
 
@@ -258,11 +258,11 @@ extension AdminError {
     fileprivate init(_ error: ClientError) {
         let reason = "\(error.endpoint): \(error.reason)"
         switch error.code {
-        case .refused(.accessDenied): self = .notAdded("access_denied", reason, hint: "Give the right password with --password-file.")
+        case .refused(.accessDenied): self = .notAdded(.accessDenied, reason, hint: "Give the right password with --password-file.")
         case .unreachable, .closed, .silent:
-            self = .notAdded("server_unreachable", reason, hint: "The leader must reach the server. Check that it runs, and its address.")
+            self = .notAdded(.serverUnreachable, reason, hint: "The leader must reach the server. Check that it runs, and its address.")
         case .refused, .tls, .server, .malformed, .unsupported, .interrupted:
-            self = .notAdded("server_refuses", reason, hint: error.hint ?? "Read the server's error log.")
+            self = .notAdded(.serverRefuses, reason, hint: error.hint ?? "Read the server's error log.")
         }
     }
 }

@@ -30,7 +30,7 @@ extension ServersAPI {
         if let objection = ReplicaPassword.objection(toByteCount: leaving.replicaPassword?.utf8.count ?? 0) { throw .badRequest(objection) }
         let survey: ServerSurvey
         do throws(NodeError) { survey = try await failover.survey(server) } catch {
-            throw .notGivenBack(name, "\(error)", code: "server_unreachable", hint: Self.removeHint(name))
+            throw .notGivenBack(name, "\(error)", code: .serverUnreachable, hint: Self.removeHint(name))
         }
         try await check(server, survey.facts, keepsReplication: keepsReplication, state)
         let handback = Handback(
@@ -73,11 +73,11 @@ extension ServersAPI {
         // It must go on starting read-only: it may have rows that no other server has, and clients that take it for the primary.
         guard server.standing == .member else {
             throw .notGivenBack(
-                name, "it is \(server.standing), and not a replica again", code: "not_replicating", hint: Self.removeHint(name))
+                name, "it is \(server.standing), and not a replica again", code: .notReplicating, hint: Self.removeHint(name))
         }
         guard !keepsReplication else { return }
         guard settings.primary?.step == .open, let primary = settings.openPrimary else {
-            throw .notGivenBack(name, "the primary is being replaced", code: "change_in_progress", hint: "Try again when that has ended.")
+            throw .notGivenBack(name, "the primary is being replaced", code: .changeInProgress, hint: "Try again when that has ended.")
         }
         if primary.name == name {
             let lost = state.executed.subtracting(state.lost).subtracting(state.settings.upstream.acceptedLoss).subtracting(facts.executed)
@@ -85,11 +85,11 @@ extension ServersAPI {
                 throw .notGivenBack(name, "it has lost transactions: \(lost.brief)", hint: "See kingbus-ctl status.")
             }
         } else if !server.isLeaving, facts.channel?.isApplying != true {
-            throw .notGivenBack(name, "it does not apply transactions", code: "not_replicating", hint: Self.removeHint(name))
+            throw .notGivenBack(name, "it does not apply transactions", code: .notReplicating, hint: Self.removeHint(name))
         } else if let purged = try? await failover.survey(primary).facts.purged.subtracting(facts.executed), !purged.isEmpty {
             // It loses its relay log with its source.
             throw .notGivenBack(
-                name, "\(primary.name) has purged transactions that it has not applied yet: \(purged.brief)", code: "lacks_transactions",
+                name, "\(primary.name) has purged transactions that it has not applied yet: \(purged.brief)", code: .lacksTransactions,
                 hint: Self.removeHint(name))
         }
     }
@@ -123,11 +123,11 @@ extension ServersAPI {
 
 extension AdminError {
     fileprivate static func registeredAgain(_ name: String) -> AdminError {
-        notGivenBack(name, "it was registered again in the meantime", code: "change_in_progress", hint: "")
+        notGivenBack(name, "it was registered again in the meantime", code: .changeInProgress, hint: "")
     }
 
     fileprivate static func notGivenBack(
-        _ name: String, _ reason: String, code: String = "server_refuses", hint: String = "Try again when that is corrected."
+        _ name: String, _ reason: String, code: APIErrorCode = .serverRefuses, hint: String = "Try again when that is corrected."
     ) -> AdminError {
         AdminError(.conflict, code: code, message: "\(name) was not given back: \(reason)", hint: hint)
     }

@@ -30,7 +30,7 @@ extension ServersAPI: HandoverBackend {
             of: ServerAddition(name: name, url: preparation.url, password: preparation.password, priority: preparation.priority?.value))
         let passwordChange = admission.changesPassword ? ["store its new password"] : []
         guard let survey = try await survey(admission) else {
-            guard !isCopy else { throw .notAdded("server_unreachable", "it does not answer", hint: "Start it, and try again.") }
+            guard !isCopy else { throw .notAdded(.serverUnreachable, "it does not answer", hint: "Start it, and try again.") }
             var answer = HandoverAnswer()
             answer.changes = passwordChange
             return answer
@@ -45,6 +45,7 @@ extension ServersAPI: HandoverBackend {
         var answer = HandoverAnswer(survey)
         answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
         answer.warnings = takeover.warnings.map { "\(name): \($0)" }
+        answer.warningCodes = takeover.warnings.map { _ in HandoverAnswer.WarningCode.serverSettings.rawValue }
         if admission.known?.isLeaving == true { answer.changes.append("look after it again") }
         if role == .replica, settings.failover.servers.isEmpty {
             try admission.checkSettings(takeover.expected, isFirst: false, serverIDs: [:])
@@ -55,17 +56,18 @@ extension ServersAPI: HandoverBackend {
         answer.needsPreparation = (try? admission.check(survey.facts, settings, log: survey.facts.executed, serverIDs: serverIDs)) == nil
         if role == .primary, admission.known == nil {
             try checkBinlogs(of: survey.facts)
-            answer.warnings = warnings(settings)
+            let warnings = warnings(settings)
+            (answer.warnings, answer.warningCodes) = (warnings.map { $0.text }, warnings.map { $0.code.rawValue })
         }
         guard !isDryRun else { return answer }
         try await remember(survey, admission, isCopy: role == .copy)
         admission.identify(survey.facts)
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
-            throw .notAdded("change_in_progress", "the primary is being replaced", hint: "Try again when that has ended.")
+            throw .notAdded(.changeInProgress, "the primary is being replaced", hint: "Try again when that has ended.")
         }
         do throws(NodeError) { try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
-                "server_refuses", "\(error)",
+                .serverRefuses, "\(error)",
                 hint:
                     "If it does not reach the nodes, check the network, and their --mysql-advertise. Its SOURCE_SSL_CA must have their CA.")
         }
@@ -98,11 +100,14 @@ extension ServersAPI: HandoverBackend {
     }
 
     /// What a person should know before the commits of the first server wait for the cluster.
-    private func warnings(_ settings: ClusterSettings) -> [String] {
+    private func warnings(_ settings: ClusterSettings) -> [(code: HandoverAnswer.WarningCode, text: String)] {
         let voters = observer.clusterView().membership.members.count { $0.role != .learner }
         let few =
             "the cluster has only \(voters) voting member\(voters == 1 ? "" : "s"), so all commits wait while one node is down; use three"
-        return [voters < 3 ? few : nil, settings.retentionWarning].compactMap(\.self)
+        var warnings: [(code: HandoverAnswer.WarningCode, text: String)] = []
+        if voters < 3 { warnings.append((.fewVoters, few)) }
+        if let text = settings.retentionWarning { warnings.append((.noRetention, text)) }
+        return warnings
     }
 
     // MARK: - Checks
@@ -112,7 +117,7 @@ extension ServersAPI: HandoverBackend {
         let state = committed.snapshot.state
         guard state.epoch > 0, case let purged = primary.purged.subtracting(state.executed), !purged.isEmpty else { return }
         throw .notAdded(
-            "lacks_transactions", "it has purged transactions that the cluster does not have: \(purged.brief)",
+            .lacksTransactions, "it has purged transactions that the cluster does not have: \(purged.brief)",
             hint: "Go on without them with kingbus-ctl upstream skip, or begin with a new cluster.")
     }
 
@@ -133,7 +138,7 @@ extension ServersAPI: HandoverBackend {
         let executed = snapshot.state.executed
         if isNewReplica, !survey.replica.replicas.isEmpty, !facts.executed.subtracting(executed).committed(at: facts.serverUUID).isEmpty {
             try admission.checkPlace(settings, serverUUID: facts.serverUUID)
-            throw .notAdded("own_transactions", survey.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
+            throw .notAdded(.ownTransactions, survey.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return }
@@ -142,7 +147,7 @@ extension ServersAPI: HandoverBackend {
         // A replica of the cluster has its own alert, and may still have them in its relay log.
         guard purged.isEmpty || survey.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {
             throw .notAdded(
-                "lacks_transactions", "it lacks transactions that the cluster does not have any more: \(purged.brief)", hint: copy)
+                .lacksTransactions, "it lacks transactions that the cluster does not have any more: \(purged.brief)", hint: copy)
         }
         var missing = executed.subtracting(facts.executed).subtracting(purged)
         // The server_id of the primary is checked already.
@@ -151,13 +156,13 @@ extension ServersAPI: HandoverBackend {
         }
         let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(AdminError) in
             do throws(AdminError) { return try await log.locate(.gtid(gtid), after: nil, listing: nil).transaction } catch {
-                guard ["gtid_purged", "gtid_unknown"].contains(error.code) else { throw error }
+                guard error.has(.gtidPurged) || error.has(.gtidUnknown) else { throw error }
                 return nil
             }
         }
         guard skipped.isEmpty else {
             throw .notAdded(
-                "lacks_transactions",
+                .lacksTransactions,
                 "it lacks transactions that carry its server_id \(facts.serverID), so it skips them: \(skipped.brief)",
                 hint: copy)
         }

@@ -56,7 +56,7 @@ struct ServersAPI: ServersBackend {
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
         var admission = try await admission(of: addition)
         guard admission.known?.isLeaving != true || !handovers.isWorking else {
-            throw .notAdded("change_in_progress", "it is being given back", hint: "Try again when that has ended.")
+            throw .notAdded(.changeInProgress, "it is being given back", hint: "Try again when that has ended.")
         }
         if admission.known == nil, let survey = try await survey(admission) {
             try await check(survey, as: survey.facts, admission)
@@ -115,7 +115,7 @@ struct ServersAPI: ServersBackend {
             // The attempt would only take the server away from its readers.
             if server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
                 throw AdminError(
-                    .conflict, code: "not_undoable",
+                    .conflict, code: .notUndoable,
                     message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
                     hint:
                         "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(server.url) --clone. If the changes may stay only there, run "
@@ -151,7 +151,7 @@ extension AdminError {
     /// The primary cannot be removed while there are other servers.
     static func isPrimary(_ name: String) -> AdminError {
         AdminError(
-            .conflict, code: "is_primary", message: "'\(name)' is the primary, or about to become it",
+            .conflict, code: .isPrimary, message: "'\(name)' is the primary, or about to become it",
             hint: "Make another server the primary first: kingbus-ctl failover")
     }
 }
@@ -179,7 +179,7 @@ extension ClusterSettings {
         guard let server = failover[name] else { throw .unknownServer(name) }
         func refuse(_ reason: String) -> AdminError {
             AdminError(
-                .conflict, code: "not_trimmed", message: "'\(name)' keeps all transactions in its binary log: \(reason)")
+                .conflict, code: .notTrimmed, message: "'\(name)' keeps all transactions in its binary log: \(reason)")
         }
         guard failover.openPrimary?.name != name else { throw refuse("it is the primary, and Kingbus reads what it has in addition") }
         switch server.standing {

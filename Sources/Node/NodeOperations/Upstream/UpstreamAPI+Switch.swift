@@ -107,19 +107,19 @@ extension HistoryDifference {
     fileprivate func refusal(of server: String, isForced: Bool, isBehind: Bool) -> AdminError? {
         if isBehind, !isForced {
             return AdminError(
-                .gatewayTimeout, code: "server_behind",
+                .gatewayTimeout, code: .serverBehind,
                 message: "\(server) replicates, but still lacks transactions of the log: \(missing)",
                 hint: "Try again once it has them. Kingbus continues with the current upstream.")
         }
         // These two are refused in any case: replicas would leave out new transactions, or stop because of the gap.
         guard forgotten.isEmpty else {
             return .notChanged(
-                "lost_transactions", "\(server) has lost transactions that it committed itself: \(forgotten)",
+                .lostTransactions, "\(server) has lost transactions that it committed itself: \(forgotten)",
                 hint: "It was restored or reset, and will use their GTIDs again. Use another server.")
         }
         guard purged.isEmpty else {
             return .notChanged(
-                "purged_transactions", "\(server) has purged transactions that the log lacks: \(purged)",
+                .purgedTransactions, "\(server) has purged transactions that the log lacks: \(purged)",
                 hint:
                     "Use another server. If the cluster has an archive and kingbus-ctl archive resume --dry-run names them, the archive has "
                     + "them: restore the cluster with kingbus-ctl recover --from-archive. Otherwise accept the gap first: "
@@ -137,7 +137,7 @@ extension HistoryDifference {
             hints.append("All replicas would get what only it has.")
         }
         return .notChanged(
-            "other_history", "\(server) \(problems.joined(separator: ", and "))",
+            .otherHistory, "\(server) \(problems.joined(separator: ", and "))",
             hint: hints.joined(separator: " ") + " To accept the difference, use --force (\"force\": true).")
     }
 }

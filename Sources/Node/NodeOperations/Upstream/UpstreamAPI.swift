@@ -33,7 +33,7 @@ struct UpstreamAPI: UpstreamBackend {
         try await proposer.change { settings in
             guard !settings.upstream.urls.isEmpty else {
                 throw AdminError(
-                    .conflict, code: "no_upstream", message: "no upstream is set",
+                    .conflict, code: .noUpstream, message: "no upstream is set",
                     hint: "Set one with kingbus-ctl upstream set mysql://user@host:3306.")
             }
             try settings.checkPrimaryIsOpen()
@@ -60,7 +60,7 @@ struct UpstreamAPI: UpstreamBackend {
         try await proposer.change { settings in
             guard change.enabled || settings.failover.primary == nil else {
                 throw AdminError(
-                    .conflict, code: "servers_registered", message: "the commits of a registered primary wait for the cluster",
+                    .conflict, code: .serversRegistered, message: "the commits of a registered primary wait for the cluster",
                     hint: "Give the servers back with kingbus-ctl leave.")
             }
             settings.upstream.setAcknowledging(change.enabled ? .on : .off)
@@ -98,13 +98,13 @@ struct UpstreamAPI: UpstreamBackend {
         let state = committed.snapshot.state
         guard state.epoch > 0 else {
             throw AdminError(
-                .conflict, code: "log_empty", message: "the log has no events from an upstream yet",
+                .conflict, code: .logEmpty, message: "the log has no events from an upstream yet",
                 hint: "To begin after certain transactions, start the first node with --start-gtid-set.")
         }
         let missing = transactions.subtracting(state.executed)
         guard !missing.isEmpty else { return upstreamAnswer() }
         if let reason = await upstream.reasonNotToSkip(missing, isForced: skip.force == true) {
-            throw AdminError(.conflict, code: reason.code, message: reason.message, hint: reason.hint)
+            throw AdminError(.conflict, relayedCode: reason.code, message: reason.message, hint: reason.hint)
         }
         let deadline = ContinuousClock.now + Self.skipTimeout
         while true {
@@ -121,7 +121,7 @@ struct UpstreamAPI: UpstreamBackend {
                 // The log can have a gap only between two transactions, and a large one is being received.
                 guard .now < deadline else {
                     throw AdminError(
-                        .conflict, code: "in_transaction", message: "a large transaction is being received",
+                        .conflict, code: .inTransaction, message: "a large transaction is being received",
                         hint: "Try again, or stop the upstream first: kingbus-ctl upstream stop.")
                 }
                 try? await Task.sleep(for: .milliseconds(20))
@@ -152,7 +152,7 @@ extension ClusterSettings {
     func checkUpstreamIsFree() throws(AdminError) {
         guard let primary = failover.primary else { return }
         throw AdminError(
-            .conflict, code: "servers_registered",
+            .conflict, code: .serversRegistered,
             message: "the upstream is the primary among the registered servers, \(primary.server)",
             hint: """
                 Make another server the primary with kingbus-ctl failover --to NAME. To change an address or a password, run \
@@ -165,7 +165,7 @@ extension ClusterSettings {
     func checkPrimaryIsOpen() throws(AdminError) {
         guard let primary = failover.primary, primary.step != .open else { return }
         throw AdminError(
-            .conflict, code: "change_in_progress", message: "the primary is being replaced, which starts the upstream by itself",
+            .conflict, code: .changeInProgress, message: "the primary is being replaced, which starts the upstream by itself",
             hint: "kingbus-ctl servers list shows what that waits for.")
     }
 }

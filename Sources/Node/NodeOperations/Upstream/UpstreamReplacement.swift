@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import HTTPTypes
 import LogFormat
@@ -72,7 +73,7 @@ struct UpstreamReplacement: Sendable {
             let hasPassword = newPassword.map { open(upstream) == Array($0.utf8) } ?? true
             if version &+ 1 == upstream.version, upstream.urls == urls, hasPassword { return false }
             throw AdminError(
-                .conflict, code: "version_mismatch", message: "the upstream is at version \(upstream.version), not \(version)",
+                .conflict, code: .versionMismatch, message: "the upstream is at version \(upstream.version), not \(version)",
                 hint: "Somebody else has changed it. Read it again, and decide whether to change it.")
         }
         // Never send the stored password to a server that it was not meant for.
@@ -121,8 +122,12 @@ extension Sealer {
 
 extension AdminError {
     /// The upstream stays as it is.
-    static func notChanged(_ code: String, _ reason: String, hint: String) -> AdminError {
-        AdminError(.conflict, code: code, message: "the upstream was not changed: " + reason, hint: hint)
+    static func notChanged(_ code: APIErrorCode, _ reason: String, hint: String) -> AdminError {
+        notChanged(relayedCode: code.rawValue, reason, hint: hint)
+    }
+
+    private static func notChanged(relayedCode code: String, _ reason: String, hint: String) -> AdminError {
+        AdminError(.conflict, relayedCode: code, message: "the upstream was not changed: " + reason, hint: hint)
     }
 
     /// The upstream stays as it is, because of these servers.
@@ -135,6 +140,6 @@ extension AdminError {
         }
         hints += ["Kingbus continues with the current upstream."] + (advice.map { [$0] } ?? [])
         return .notChanged(
-            reasons.first?.code ?? "", reasons.map(\.message).joined(separator: "; "), hint: hints.joined(separator: " "))
+            relayedCode: reasons.first?.code ?? "", reasons.map(\.message).joined(separator: "; "), hint: hints.joined(separator: " "))
     }
 }

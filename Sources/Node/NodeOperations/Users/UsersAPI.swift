@@ -99,13 +99,13 @@ extension ClusterSettings {
         if let user = users.first(where: { $0.name == name }) {
             guard (try? sealer.openVerifier(user.sealedVerifier, of: name)) != password else { return }
             throw AdminError(
-                .conflict, code: "user_exists", message: "the user '\(name)' exists already, with another password",
+                .conflict, code: .userExists, message: "the user '\(name)' exists already, with another password",
                 hint: "Change its password with kingbus-ctl users passwd \(name).")
         }
         try Self.checkNew(name: name, of: "user")
         guard users.count < Self.maxUsers else {
             throw AdminError(
-                .conflict, code: "too_many_users", message: "there are \(users.count) users already, and no more are possible",
+                .conflict, code: .tooManyUsers, message: "there are \(users.count) users already, and no more are possible",
                 hint: "Remove one with kingbus-ctl users remove.")
         }
         users.append(User(name: name, sealedVerifier: try sealer.seal(password, of: name)))
@@ -141,7 +141,7 @@ extension ClusterSettings {
     private func index(ofUser name: String) throws -> Int {
         guard let index = users.firstIndex(where: { $0.name == name }) else {
             throw AdminError(
-                .notFound, code: "unknown_user", message: "there is no user '\(name)'",
+                .notFound, code: .unknownUser, message: "there is no user '\(name)'",
                 hint: "Add it with kingbus-ctl users add \(name).")
         }
         return index
@@ -151,7 +151,7 @@ extension ClusterSettings {
     mutating func removeUser(_ name: String) throws {
         guard users.map(\.name) != [name] else {
             throw AdminError(
-                .conflict, code: "last_user", message: "'\(name)' is the only user",
+                .conflict, code: .lastUser, message: "'\(name)' is the only user",
                 hint: "Add another one first: kingbus-ctl users add NAME.")
         }
         users.removeAll { $0.name == name }

@@ -92,7 +92,8 @@ struct ArchiveOverview {
     private var pauseAlert: AlertAnswer? {
         guard let pauseReason, !settings.isDetached else { return nil }
         return AlertAnswer(
-            code: .archivePaused, message: "nothing is written to the archive, and the nodes keep their log: \(pauseReason)",
+            code: .archivePaused, subject: AlertSubject.archive,
+            message: "nothing is written to the archive, and the nodes keep their log: \(pauseReason)",
             hint: "If this cluster continues the history, stop any other one and run kingbus-ctl archive resume. If it is a copy, run "
                 + "kingbus-ctl archive off.")
     }
@@ -112,7 +113,9 @@ struct ArchiveOverview {
             hasLocalLimits ? nil : "kingbus-ctl retention set, because --when-full purge only purges what exceeds its limits",
         ].compactMap(\.self)
         let advice = purges ? "" : " If a gap in the archive is better than a full disk, run \(commands.joined(separator: ", and "))."
-        return AlertAnswer(code: .archiveBehind, message: message, hint: "kingbus-ctl archive status shows the reason." + advice)
+        return AlertAnswer(
+            code: .archiveBehind, subject: AlertSubject.archive, message: message,
+            hint: "kingbus-ctl archive status shows the reason." + advice)
     }
 
     /// The member whose free space first falls to a multiple of its `--min-free`, and the seconds until then. Nil if the log does not grow.
@@ -127,7 +130,7 @@ struct ArchiveOverview {
         let failures = reports.compactMapValues { $0.reachesStore == false ? $0.failure : $0.damage == nil ? $0.writer?.failure : nil }
         return Self.namesByText(failures).map { failure, names in
             AlertAnswer(
-                code: .archiveUnreachable, message: "\(names) cannot use the archive: \(failure)",
+                code: .archiveUnreachable, subject: AlertSubject.archive, message: "\(names) cannot use the archive: \(failure)",
                 hint: "Start or mount the store, or correct the settings with kingbus-ctl archive set."
                     + (settings.isDetached
                         ? "" : " If the objects are lost, kingbus-ctl archive resume --force begins again from the nodes' log."))
@@ -138,7 +141,7 @@ struct ArchiveOverview {
         settings.holes.filter { !$0.isAccepted }.map { hole in
             let lacking = hole.gtids.map { $0.isEmpty ? "a segment without transactions" : "\($0)" } ?? "some transactions"
             return AlertAnswer(
-                code: .archiveDamaged, message: "the archive lacks \(lacking): \(hole.reason)",
+                code: .archiveDamaged, subject: AlertSubject.archive, message: "the archive lacks \(lacking): \(hole.reason)",
                 hint:
                     "The leader uploads again what the nodes have. Restore other objects from a copy or from their storage class, or give "
                     + "a missing key to kingbus-ctl archive set. kingbus-ctl archive accept \(hole.indexes.lowerBound) gives them up.")
@@ -148,7 +151,7 @@ struct ArchiveOverview {
     private var damageAlerts: [AlertAnswer] {
         Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
             AlertAnswer(
-                code: .archiveDamaged, message: "\(names) cannot read a part of the archive: \(damage)",
+                code: .archiveDamaged, subject: AlertSubject.archive, message: "\(names) cannot read a part of the archive: \(damage)",
                 hint:
                     "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --old-key-file. Readers cannot pass "
                     + "it. The leader uploads it again if the nodes have it.")
@@ -158,7 +161,7 @@ struct ArchiveOverview {
     private var gapAlert: AlertAnswer? {
         guard let time = settings.lastGapAt, now - min(now, time) < Self.gapAlertSeconds else { return nil }
         return AlertAnswer(
-            code: .archiveGap,
+            code: .archiveGap, subject: AlertSubject.archive,
             message: "the archive has a gap since \(UnixTime.text(time)): segments were purged before they were archived",
             hint: "Make a new backup of the primary, because older ones cannot be rolled forward across the gap. kingbus-ctl archive "
                 + "list shows the timelines with the older history.")

@@ -1,3 +1,4 @@
+import ClusterAPI
 import HTTPTypes
 import LogFormat
 import NodeAdmin
@@ -15,7 +16,7 @@ extension ClusterView {
         let silent = membership.members.first { !isReachable($0) && connected.contains(memberID($0)) }
         if let silent {
             throw AdminError(
-                .serviceUnavailable, code: "needs_unknown",
+                .serviceUnavailable, code: .needsUnknown,
                 message: "member '\(silent.name)' has not told in the last seconds what its replicas still need",
                 hint: "Try again in a moment.")
         }

@@ -40,7 +40,7 @@ extension ClusterView {
         guard let right = settled.first(where: { !$0.secret.isWrong }) else { return [lossAlert(wrong)] }
         return wrong.map { holder in
             AlertAnswer(
-                code: .secretWrong,
+                code: .secretWrong, subject: holder.name,
                 message: "\(holder.name) cannot decrypt passwords of the cluster: its secret file is not the same as that of \(right.name)",
                 hint: "Copy the file of --secret-file from \(right.name) to \(holder.name).")
         }
@@ -64,7 +64,7 @@ extension ClusterView {
                     + "again: \(commands.joined(separator: "; "))")
         }
         return AlertAnswer(
-            code: .secretLost,
+            code: .secretLost, subject: AlertSubject.cluster,
             message: names.isEmpty
                 ? "no node has the cluster's secret, so no password can be stored"
                 : "no node has the secret that these passwords are encrypted with: \(names.joined(separator: ", "))",
@@ -81,7 +81,7 @@ extension ClusterView {
             return secret.check == check ? nil : "\(member.name) has not received the change yet"
         }
         return AlertAnswer(
-            code: .secretChange,
+            code: .secretChange, subject: AlertSubject.cluster,
             message: "the secret file has a new first line, but the other ones are still needed: "
                 + (reasons.isEmpty ? "the leader encrypts the passwords again" : reasons.joined(separator: "; ")),
             hint: "All nodes need the same first line. Change the file where it differs.")

@@ -137,7 +137,7 @@ package struct ClusterView: Sendable {
         // Without it, the node may only not know yet that they do.
         let primary = own.canPull == true ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
         let effect = primary.map { ", so commits at \($0) wait until a majority of the nodes runs" } ?? ""
-        return [AlertAnswer(code: .noLeader, message: "there is no leader" + effect, hint: hint)]
+        return [AlertAnswer(code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect, hint: hint)]
     }
 
     private func alerts(of member: Member) -> [AlertAnswer] {
@@ -146,7 +146,7 @@ package struct ClusterView: Sendable {
             let runs = isReachable(member) ? "runs" : "last ran"
             return [
                 AlertAnswer(
-                    code: .memberOutdated,
+                    code: .memberOutdated, subject: member.name,
                     message: "member \(member.name) \(runs) \(report.version), which cannot read the cluster's log",
                     hint: "Install release \(featureLevel.release) or newer there, and start it again.")
             ]
@@ -155,12 +155,13 @@ package struct ClusterView: Sendable {
             let silence = heard[memberID(member)].map { " for \((now - $0.at).nanoseconds / 1_000_000_000) s" } ?? " yet"
             return [
                 AlertAnswer(
-                    code: .memberUnreachable, message: "member \(member.name) is not reachable: it has not sent a report\(silence)",
+                    code: .memberUnreachable, subject: member.name,
+                    message: "member \(member.name) is not reachable: it has not sent a report\(silence)",
                     hint: "Check that kingbus-node runs there, and that \(own.name) can connect to \(member.peerAddress).")
             ]
         }
         let alerts = report(of: member)?.alerts ?? []
-        return alerts.map { AlertAnswer(code: $0.code, message: "\(member.name): \($0.message)", hint: $0.hint) }
+        return alerts.map { AlertAnswer(code: $0.code, subject: $0.subject, message: "\(member.name): \($0.message)", hint: $0.hint) }
     }
 
     /// Two other members that do not hear each other. If the leader fails, they cannot elect the next one.
@@ -173,7 +174,8 @@ package struct ClusterView: Sendable {
         return steady.flatMap { member in
             steady.filter { report(of: member)?.unheard?.contains($0.name) == true }.map { other in
                 AlertAnswer(
-                    code: .memberLink, message: "member \(member.name) gets no reports from \(other.name), although both run",
+                    code: .memberLink, subject: member.name,
+                    message: "member \(member.name) gets no reports from \(other.name), although both run",
                     hint: "Check that \(other.name) can connect to \(member.peerAddress), and read the logs of both.")
             }
         }
@@ -183,7 +185,7 @@ package struct ClusterView: Sendable {
         refusals.map {
             // In all other cases the message itself says what to do.
             AlertAnswer(
-                code: .memberRefused, message: "member \($0.name) refuses this node: \($0.message)",
+                code: .memberRefused, subject: $0.name, message: "member \($0.name) refuses this node: \($0.message)",
                 hint: $0.code == PeerError.Code.notFounded.rawValue ? featureLevel.beginningHint : "")
         }
     }

@@ -136,14 +136,16 @@ struct DrillOverview {
     private var lossAlert: AlertAnswer? {
         guard case .broken(let reason)? = reach, let passed = drill.passed else { return nil }
         return AlertAnswer(
-            code: .drillLogLost, message: "the proved backup \(passed.backup) can no longer be rolled forward to now: \(reason)",
+            code: .drillLogLost, subject: AlertSubject.drill,
+            message: "the proved backup \(passed.backup) can no longer be rolled forward to now: \(reason)",
             hint: Self.advice)
     }
 
     private var failureAlert: AlertAnswer? {
         drill.failed.map {
             AlertAnswer(
-                code: .drillFailed, message: "the drill of the backup \($0.backup) failed at \(UnixTime.text($0.time)): \($0.reason)",
+                code: .drillFailed, subject: AlertSubject.drill,
+                message: "the drill of the backup \($0.backup) failed at \(UnixTime.text($0.time)): \($0.reason)",
                 hint: "Remove the cause or make a new backup, and run kingbus-ctl restore --drill again.")
         }
     }
@@ -152,7 +154,7 @@ struct DrillOverview {
         guard let until = drill.heldUntil, let passed = drill.passed else { return nil }
         let (keeper, command) = isInArchive ? ("archive", "archive set") : ("log", "retention set")
         return AlertAnswer(
-            code: .drillHoldsLog,
+            code: .drillHoldsLog, subject: AlertSubject.drill,
             message:
                 "the \(keeper) exceeds its limits, because the proved backup \(passed.backup) needs its oldest part; that part is purged "
                 + "after \(UnixTime.text(until)), or if a disk is nearly full",
@@ -162,7 +164,8 @@ struct DrillOverview {
     private var overdueAlert: AlertAnswer? {
         guard isOverdue, let every = drill.everySeconds, let age else { return nil }
         return AlertAnswer(
-            code: .drillOverdue, message: "the last drill was \(Self.text(age)) ago, and one is due every \(Self.text(every))",
+            code: .drillOverdue, subject: AlertSubject.drill,
+            message: "the last drill was \(Self.text(age)) ago, and one is due every \(Self.text(every))",
             hint: "Check the job that runs kingbus-ctl restore --drill. If there are no more drills, run it once with --forget.")
     }
 

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import HTTPTypes
 import LogFormat
@@ -7,12 +8,12 @@ import NodeFailover
 
 extension AdminError {
     package static let noServers = AdminError(
-        .conflict, code: "no_servers", message: "no MySQL server is registered",
+        .conflict, code: .noServers, message: "no MySQL server is registered",
         hint: "Register the primary first, and then its replicas: kingbus-ctl servers add NAME URL")
 
     package static func unknownServer(_ name: String) -> AdminError {
         AdminError(
-            .notFound, code: "unknown_server", message: "no server '\(name)' is registered",
+            .notFound, code: .unknownServer, message: "no server '\(name)' is registered",
             hint: "kingbus-ctl servers list shows all servers.")
     }
 
@@ -20,24 +21,24 @@ extension AdminError {
         switch refusal {
         case .notPromoted:
             self.init(
-                .conflict, code: "not_promoted", message: "\(name) was not promoted by hand: it is read-only, or still an ordinary replica",
+                .conflict, code: .notPromoted, message: "\(name) was not promoted by hand: it is read-only, or still an ordinary replica",
                 hint: "Make it the primary with kingbus-ctl failover --to \(name).")
         case .lacks(let gtids):
             self.init(
-                .conflict, code: "lacks_transactions",
+                .conflict, code: .lacksTransactions,
                 message: "\(name) lacks transactions that were reported to clients as done: \(gtids.brief)",
                 hint: "End the writes at the old primary. Apply these transactions on \(name) with their GTIDs, for example with "
                     + "mysqlbinlog from a node, and try again.")
         case .unsuitable(let reason):
-            self.init(.conflict, code: "no_candidate", message: "\(name) cannot become the primary: \(reason)")
+            self.init(.conflict, code: .noCandidate, message: "\(name) cannot become the primary: \(reason)")
         case .lossRisk(let reason):
             self.init(
-                .conflict, code: "lacks_transactions", message: "\(name) may lack commits that the old primary has reported: \(reason)",
+                .conflict, code: .lacksTransactions, message: "\(name) may lack commits that the old primary has reported: \(reason)",
                 hint: "Make the old primary read-only, apply its last transactions on \(name), and try again. "
                     + "Or accept that they are lost with kingbus-ctl failover --to \(name) --force.")
         case .membersTooOld:
             self.init(
-                .conflict, code: "members_too_old",
+                .conflict, code: .membersTooOld,
                 message: "adopting \(name) needs all members to run \(FeatureLevel.five.release) or newer",
                 hint: "Upgrade the other members, and try again.")
         }

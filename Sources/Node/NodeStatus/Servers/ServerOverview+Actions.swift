@@ -22,23 +22,23 @@ extension ServerOverview {
         return reason.map { "\(check). Kingbus does not replace it: \($0)." } ?? "Kingbus replaces it when this has lasted \(limit) s."
     }
 
-    func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard case let events = decision.stoppedEvents, !events.isEmpty else { return nil }
         let grant = Self.grantForEvents(facts).map { "Run on the primary: \($0). " } ?? ""
         let isEnabling = settings.policy.enablesEvents
-        return AlertAnswer(
+        return ServerAlert(
             code: .eventsDisabled,
-            message: "\(server.name) is the primary, and does not run scheduled events that ran before: \(events.brief)"
+            predicate: "is the primary, and does not run scheduled events that ran before: \(events.brief)"
                 + (isEnabling ? failure(at: server) : ""),
             hint: grant + (isEnabling ? "Kingbus tries to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
                 + "Or enable each one there with ALTER DEFINER = … EVENT … ENABLE. If one is not needed, disable it with ALTER EVENT.")
     }
 
     /// Shows before a failover that `--enable-events` would not work.
-    func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard settings.policy.enablesEvents, role(of: server) == .primary, let grant = Self.grantForEvents(facts) else { return nil }
-        return AlertAnswer(
-            code: .eventsDisabled, message: "\(server.name) does not let Kingbus see and enable all scheduled events",
+        return ServerAlert(
+            code: .eventsDisabled, predicate: "does not let Kingbus see and enable all scheduled events",
             hint: "Run on the primary: \(grant). "
                 + "If that is not wanted, switch it off with kingbus-ctl failover settings --no-enable-events.")
     }
@@ -60,7 +60,7 @@ extension ServerOverview {
         return last.values.sorted { $0.number < $1.number }.compactMap { event in
             guard case .failed(let failure) = event.hook, event.time / 1000 + Self.hookAlertSeconds > view.now else { return nil }
             return AlertAnswer(
-                code: .hookFailed,
+                code: .hookFailed, subject: event.subject,
                 message: "the hook \(event.kind.rawValue) for \(event.subject) at \(UnixTime.text(event.time / 1000)) \(failure)",
                 hint: "Do by hand what the hook should have done. Its output is in the log of the node that led then.")
         }

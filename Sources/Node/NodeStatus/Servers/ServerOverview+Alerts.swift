@@ -10,7 +10,7 @@ import NodeUpstream
 /// What is wrong with the registered servers. The list of alerts is empty only if each condition of the promise was seen to hold. So a
 /// server that has not answered raises an alert, too.
 ///
-/// The message of an alert about one server begins with its name. A hint has one step in each sentence.
+/// A hint has one step in each sentence.
 extension ServerOverview {
     /// A replica that has applied nothing for this long, in seconds, stands still.
     private static let stalledSeconds: UInt64 = 10
@@ -20,22 +20,23 @@ extension ServerOverview {
     var alerts: [AlertAnswer] {
         guard let primary = settings.primary else { return readerAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
-        return [missingPrimary(primary)].compactMap(\.self) + servers.flatMap(alerts) + [missingSuccessor].compactMap(\.self) + readerAlerts
+        let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
+        return [missingPrimary(primary)].compactMap(\.self) + ofServers + [missingSuccessor].compactMap(\.self) + readerAlerts
             + hookAlerts
     }
 
-    func alerts(about server: RegisteredServer) -> [AlertAnswer] {
+    func alerts(about server: RegisteredServer) -> [ServerAlert] {
         guard !server.isLeaving else { return [leaving(server)] }
         guard view.facts[server.name]?.hasUnfinishedCopy != true else {
             return [
-                AlertAnswer(
-                    code: .serverOther, message: "\(server.name) is left alone by Kingbus: a copy of the data to it has not ended",
+                ServerAlert(
+                    code: .serverOther, predicate: "is left alone by Kingbus: a copy of the data to it has not ended",
                     hint: "If the command no longer runs, repeat it: \(Self.clone(server))")
             ]
         }
         return causes(at: server).map { alert in
             var alert = alert
-            if !isPrimary(server), (alert.message + alert.hint).contains("a new copy of") || alert.code == AlertCode.serverHeld.rawValue {
+            if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld {
                 alert.hint += " The command \(Self.clone(server)) replaces its data with a copy, and does the rest."
             }
             return alert
@@ -49,14 +50,14 @@ extension ServerOverview {
         "An empty server takes its place with \(clone(server)) --login ADMIN."
     }
 
-    private func leaving(_ server: RegisteredServer) -> AlertAnswer {
-        AlertAnswer(
-            code: .serverLeaving, message: "\(server.name) is being given back, and Kingbus no longer looks after it",
+    private func leaving(_ server: RegisteredServer) -> ServerAlert {
+        ServerAlert(
+            code: .serverLeaving, predicate: "is being given back, and Kingbus no longer looks after it",
             hint: "If the command was interrupted, repeat kingbus-ctl leave or kingbus-ctl servers remove. "
                 + "If the server is to stay, run kingbus-ctl servers add \(server.name) \(server.url) --yes.")
     }
 
-    private func causes(at server: RegisteredServer) -> [AlertAnswer] {
+    private func causes(at server: RegisteredServer) -> [ServerAlert] {
         guard view.maintenance(of: server.name) == nil else {
             return (alertsInMaintenance(about: server) + [isolated(server)]).compactMap(\.self)
         }
@@ -70,13 +71,13 @@ extension ServerOverview {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
         } else if !isPrimary(server), let alert = replication(server, facts) {
             // The change waits for the chosen server to catch up. Kingbus then ends its replication, which needs no alert.
-            if alert.code == AlertCode.serverBehind.rawValue || facts.channel?.applierError.isEmpty == false { alerts.append(alert) }
+            if alert.code == .serverBehind || facts.channel?.applierError.isEmpty == false { alerts.append(alert) }
         }
         return alerts.compactMap(\.self)
     }
 
     /// Maintenance does not hide that clients cannot write, or that their commits can be lost.
-    private func alertsInMaintenance(about server: RegisteredServer) -> [AlertAnswer?] {
+    private func alertsInMaintenance(about server: RegisteredServer) -> [ServerAlert?] {
         guard let facts = view.facts[server.name] else { return isPrimary(server) ? [login(server), unknown(server)] : [] }
         if let alert = other(server, facts) { return isPrimary(server) ? [alert] : [] }
         return isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]
@@ -93,22 +94,23 @@ extension ServerOverview {
         guard settings.openPrimary == nil else { return nil }
         let waitsFor = cluster.failover.waitsFor
         return AlertAnswer(
-            code: .noPrimary, message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
+            code: .noPrimary, subject: AlertSubject.cluster,
+            message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
             hint:
                 "If it stays so, the other alerts show why. If another server should be the primary, name it with kingbus-ctl failover --to."
         )
     }
 
-    private func gone(_ server: RegisteredServer) -> AlertAnswer {
+    private func gone(_ server: RegisteredServer) -> ServerAlert {
         // Only the leader's own answers count for its choice.
         let (waitsFor, isLeader) = (cluster.failover.waitsFor, cluster.leader == cluster.own.name)
         let leaders =
             isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") waits for \(waitsFor)"
         let reason = decision.reasonNotToReplace ?? leaders ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
         let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
-        return AlertAnswer(
+        return ServerAlert(
             code: .primaryGone,
-            message: "\(server.name) does not answer, and is "
+            predicate: "does not answer, and is "
                 + (reason.map { "not replaced as the primary: \($0)" }
                     ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
             hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover.")
@@ -121,38 +123,38 @@ extension ServerOverview {
     }
 
     /// A primary that is not replaced because some node still reaches it. Most clients may not.
-    private func isolated(_ server: RegisteredServer) -> AlertAnswer? {
+    private func isolated(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
         guard isPrimary(server), !view.isPrimarySilent, cluster.isSilentForMost(name), cluster.quietSeconds(of: name) < 2 else {
             return nil
         }
-        return AlertAnswer(
+        return ServerAlert(
             code: .primaryIsolated,
-            message:
-                "\(name) is the primary, and answers only \(cluster.members(reaching: name).joined(separator: ", ")), so it is not replaced",
+            predicate:
+                "is the primary, and answers only \(cluster.members(reaching: name).joined(separator: ", ")), so it is not replaced",
             hint: "Check the network and the firewall of its machine. If clients do not reach it, run kingbus-ctl failover.")
     }
 
     /// Why clients cannot commit at the primary.
-    private func writes(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func writes(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let name = server.name
         if case let forgotten = view.forgotten(by: name), !forgotten.isEmpty {
-            return AlertAnswer(
-                code: .primaryClosed, message: "\(name) has lost transactions, as by RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
+            return ServerAlert(
+                code: .primaryClosed, predicate: "has lost transactions, as by RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
                 hint: "Its commits cannot be stored. Make another server the primary with kingbus-ctl failover --force.")
         }
         let lost = view.required.subtracting(facts.executed)
         if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
-            return AlertAnswer(
-                code: .primaryClosed, message: "\(name) has lost transactions: \(lost.brief)\(failure(at: server))",
+            return ServerAlert(
+                code: .primaryClosed, predicate: "has lost transactions: \(lost.brief)\(failure(at: server))",
                 hint: "If it does not get them back by itself, make another server the primary with kingbus-ctl failover --force.")
         }
         if facts.isYetToBeOpened || facts.isReadOnly && settings.primary?.step == .leaving {
             let waitsFor = cluster.failover.waitsFor
-            return AlertAnswer(
+            return ServerAlert(
                 code: .primaryClosed,
-                message:
-                    "\(name) is the primary, and not open for writes\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
+                predicate:
+                    "is the primary, and not open for writes\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
                 hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
                     let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
                     return facts.isYetToBeOpened ? "Kingbus opens it after the maintenance. End that with \(command)." : nil
@@ -161,9 +163,9 @@ extension ServerOverview {
         // A person has done this, so Kingbus does not change it.
         if facts.isReadOnly || facts.isOffline {
             let (state, variable) = facts.isReadOnly ? ("read-only", "read_only") : ("in offline mode", "offline_mode")
-            return AlertAnswer(
-                code: .primaryClosed, message: "\(name) is the primary, and \(state)",
-                hint: Remedy(["SET GLOBAL \(variable) = OFF"]).hint(at: name))
+            return ServerAlert(
+                code: .primaryClosed, predicate: "is the primary, and \(state)",
+                hint: Remedy(["SET GLOBAL \(variable) = OFF"]).hint(at: name), isReadOnlyPrimary: facts.isReadOnly)
         }
         guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
         let hint =
@@ -174,17 +176,17 @@ extension ServerOverview {
                 : facts.isLocked
                     ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
                     : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
-        return AlertAnswer(code: .primaryStuck, message: "\(name) is the primary, and its clients wait: \(reason)", hint: hint)
+        return ServerAlert(code: .primaryStuck, predicate: "is the primary, and its clients wait: \(reason)", hint: hint)
     }
 
     /// Why commits at the primary do not wait for the cluster.
-    private func waiting(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func waiting(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Kingbus switches semi-synchronous replication on right after the server was registered.
         guard server.name != added, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
-        return AlertAnswer(
+        return ServerAlert(
             code: .primarySemiSync,
-            message:
-                "\(server.name) is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
+            predicate:
+                "is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
             hint: facts.semiSyncReplicas > 1
                 ? "Switch rpl_semi_sync_replica_enabled off on all other replicas of it."
                 : settings.maintenanceOfPrimary(at: view.now) != nil
@@ -200,7 +202,7 @@ extension ServerOverview {
         {
             let minutes = (max(first + FailoverSettings.automaticPeriod, view.now) - view.now + 59) / 60
             return AlertAnswer(
-                code: .failoverPaused,
+                code: .failoverPaused, subject: AlertSubject.cluster,
                 message: "\(settings.policy.limitReached), so the next one is not replaced automatically",
                 hint: "This ends in \(minutes) min. If the primary fails before, replace it with kingbus-ctl failover.")
         }
@@ -213,7 +215,7 @@ extension ServerOverview {
             "\($0.name): \(decision.reasonNotToChoose($0) ?? decision.zoneToStayIn($0) ?? "it is more than \(FailoverDecision.nearSeconds) s behind")"
         }
         return AlertAnswer(
-            code: .noCandidate,
+            code: .noCandidate, subject: AlertSubject.cluster,
             message: "no server could take the place of \(primary.name) within seconds: "
                 + (others.isEmpty ? "no other one is registered" : reasons.joined(separator: "; ")),
             hint: "If no other alert shows what to do, register another replica with kingbus-ctl servers add."
@@ -222,7 +224,7 @@ extension ServerOverview {
 
     // MARK: - Any server
 
-    private func held(_ server: RegisteredServer) -> AlertAnswer? {
+    private func held(_ server: RegisteredServer) -> ServerAlert? {
         guard server.standing == .held else { return nil }
         let name = server.name
         let reason = server.reason.hasSuffix(".") ? String(server.reason.dropLast()) : server.reason
@@ -234,20 +236,20 @@ extension ServerOverview {
             steps.insert("See them with kingbus-ctl servers errant \(name).", at: 0)
             steps.append("If they may stay only there, add --cover --force to servers errant: that needs no copy and undoes nothing.")
         }
-        return AlertAnswer(
-            code: .serverHeld, message: "\(name) waits for a person: \(reason)", hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
+        return ServerAlert(
+            code: .serverHeld, predicate: "waits for a person: \(reason)", hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
     }
 
-    private func login(_ server: RegisteredServer) -> AlertAnswer? {
+    private func login(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
         guard name != added, let error = loginFailures[name] else {
             if server.standing == .member, settings.primary?.server != name, view.facts[name]?.isOffline == true {
-                return AlertAnswer(
-                    code: "server_login", message: "\(name) is in offline mode, and accepts no clients",
+                return ServerAlert(
+                    code: .serverLogin, predicate: "is in offline mode, and accepts no clients",
                     hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
             guard view.facts[name]?.hasFreeConnection == false else { return nil }
-            return AlertAnswer(code: .serverLogin, message: "\(name) has no free connection for clients", hint: Self.fullHint(name))
+            return ServerAlert(code: .serverLogin, predicate: "has no free connection for clients", hint: Self.fullHint(name))
         }
         let hint =
             switch error.code {
@@ -261,7 +263,7 @@ extension ServerOverview {
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
             default: "If this stays, check the account of Kingbus there, and read the server's error log."
             }
-        return AlertAnswer(code: .serverLogin, message: "\(name) does not let Kingbus log in: \(error.reason)", hint: hint)
+        return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)", hint: hint)
     }
 
     private static func fullHint(_ name: String) -> String {
@@ -269,48 +271,47 @@ extension ServerOverview {
     }
 
     /// The alert about a server that has not answered this node.
-    private func unknown(_ server: RegisteredServer) -> AlertAnswer? {
+    private func unknown(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
         if isPrimary(server), view.isPrimarySilent { return gone(server) }
         guard loginFailures[name] == nil else { return nil }
         guard cluster.members(reaching: name).isEmpty else {
-            return AlertAnswer(
-                code: .serverUnknown, message: "\(name) has not answered \(cluster.own.name) in the last seconds",
+            return ServerAlert(
+                code: .serverUnknown, predicate: "has not answered \(cluster.own.name) in the last seconds",
                 hint: "If this stays, check the network between them, and the server's load.")
         }
-        return AlertAnswer(
-            code: .serverUnsuitable, message: "\(name) does not answer",
+        return ServerAlert(
+            code: .serverUnsuitable, predicate: "does not answer",
             hint: "Start \(name) again. If it is gone for good, remove it with kingbus-ctl servers remove \(name). "
                 + Self.successor(server))
     }
 
     /// The alert about a server that Kingbus does not change.
-    private func other(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func other(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard let reason = server.reasonToLeaveAlone(facts) else { return nil }
         let name = server.name
         var steps = isPrimary(server) && !facts.isGroupMember ? ["Run kingbus-ctl failover --force."] : []
-        if !facts.isGroupMember {
-            // With the same server_id it skips what the registered server has committed.
-            let hasSkipped = !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
-            if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
-        }
+        // With the same server_id it skips what the registered server has committed.
+        let hasSkipped = !facts.isGroupMember && !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
+        if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
         steps.append("Run kingbus-ctl servers remove \(name).")
         if !facts.isGroupMember { steps.append("Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE --yes.") }
-        return AlertAnswer(code: .serverOther, message: "\(name) is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "))
+        return ServerAlert(
+            code: .serverOther, predicate: "is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "), needsCopy: hasSkipped)
     }
 
-    private func serverID(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func serverID(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Only one of the two has to change.
         guard let twin = decision.twin(of: server.name), !isPrimary(server),
             twin == settings.openPrimary?.name || twin < server.name || view.facts[twin] == nil
         else { return nil }
-        return AlertAnswer(
-            code: .serverID, message: "\(server.name) has the server_id of \(twin), so each one skips the other's transactions",
+        return ServerAlert(
+            code: .serverID, predicate: "has the server_id of \(twin), so each one skips the other's transactions",
             hint: facts.newServerID.hint(at: server.name))
     }
 
     /// What the table of requirements has found, without advice.
-    private func wrongSettings(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func wrongSettings(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let role = role(of: server)
         // Kingbus sets some variables itself while it undoes transactions.
         guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.Note.find) == nil else { return nil }
@@ -328,23 +329,24 @@ extension ServerOverview {
                 Finding(lowerCase, is: own, Remedy(remark: "Set the server up again with \(lowerCase)=\(wanted), as the primary has it.")))
         }
         guard !findings.isEmpty else { return nil }
-        let hint = findings.hint(at: server.name)
+        let (hint, needsCopy) = (findings.hint(at: server.name), findings.contains(where: \.remedy.needsCopy))
         guard hasObstacles, !isPrimary(server) else {
-            return AlertAnswer(
-                code: .serverSettings, message: "\(server.name) has settings that put commits at risk: \(findings.problems)", hint: hint)
+            return ServerAlert(
+                code: .serverSettings, predicate: "has settings that put commits at risk: \(findings.problems)", hint: hint,
+                needsCopy: needsCopy)
         }
-        return AlertAnswer(
-            code: .serverUnsuitable, message: "\(server.name) cannot become the primary: \(findings.problems)",
-            hint: hint + " If it is not meant to, give it the priority 0 with kingbus-ctl servers add.")
+        return ServerAlert(
+            code: .serverUnsuitable, predicate: "cannot become the primary: \(findings.problems)",
+            hint: hint + " If it is not meant to, give it the priority 0 with kingbus-ctl servers add.", needsCopy: needsCopy)
     }
 
     /// The primary needs these settings, too, for the time after a failover.
-    private func channel(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func channel(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard facts.channel == nil, settings.servers.count > 1, isPrimary(server) || facts.isReadOnly else { return nil }
         // Kingbus gives them to a former primary when it lets that replicate.
         guard !hasServerLogin || !isPrimary(server) && server.standing == .member else { return nil }
-        return AlertAnswer(
-            code: .serverReplication, message: "\(server.name) has no settings for replication from the cluster",
+        return ServerAlert(
+            code: .serverReplication, predicate: "has no settings for replication from the cluster",
             hint: Self.attach(server))
     }
 
@@ -352,7 +354,7 @@ extension ServerOverview {
 
     // MARK: - Replicas and former primaries
 
-    private func writable(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func writable(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard !facts.isReadOnly, server.name != added || !facts.isReplicating, [.member, .held].contains(server.standing) else {
             return nil
         }
@@ -361,26 +363,26 @@ extension ServerOverview {
         // No other alert says why a change waits for the server that it has chosen.
         let isChosen = settings.primary?.server == name && settings.primary?.step == .chosen
         let obstacle = isChosen ? decision.reasonNotToChoose(server).map { "; the change waits, because \($0)" } : nil
-        return AlertAnswer(
-            code: .serverWritable, message: "\(name) accepts writes, and is not the primary" + (obstacle ?? ""),
+        return ServerAlert(
+            code: .serverWritable, predicate: "accepts writes, and is not the primary" + (obstacle ?? ""),
             hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). " : "")
                 + Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name))
     }
 
-    private func replication(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func replication(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let name = server.name
         // This node's log may be some milliseconds behind the one from which the server replicates.
         let errant = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
         guard errant.isEmpty else {
-            return AlertAnswer(
+            return ServerAlert(
                 code: .serverUnsuitable,
-                message: "\(name) has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
+                predicate: "has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
                 hint: "Kingbus looks at them while there is a primary. See them with kingbus-ctl servers errant \(name).")
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
-            return AlertAnswer(
-                code: .serverReplication, message: "\(name) replicates from \(channel.source), and not from the cluster",
+            return ServerAlert(
+                code: .serverReplication, predicate: "replicates from \(channel.source), and not from the cluster",
                 hint: Self.attach(server))
         }
         guard channel.isConnected, channel.isApplying else {
@@ -393,9 +395,10 @@ extension ServerOverview {
                         ? Remedy(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
                         : "If this stays, check that it reaches the nodes."
             let what = channel.isApplying ? "receive" : "apply"
-            return AlertAnswer(
+            return ServerAlert(
                 code: .serverReplication,
-                message: "\(name) does not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint)
+                predicate: "does not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint,
+                needsCopy: !channel.applierError.isEmpty)
         }
         guard let progress = view.progress[name], channel.delaySeconds == 0, let lag = progress.lagSeconds(of: facts, behind: view.required)
         else {
@@ -403,28 +406,30 @@ extension ServerOverview {
         }
         guard progress.stalledSeconds >= Self.stalledSeconds || lag > Self.behindSeconds else { return nil }
         let isIdle = channel.lagSeconds == 0 && facts.owned.isEmpty && decision.twin(of: name) == nil
-        return AlertAnswer(
+        return ServerAlert(
             code: .serverBehind,
-            message: "\(name) is \(lag) s behind"
+            predicate: "is \(lag) s behind"
                 + (progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""),
             hint: isIdle
                 ? Remedy(["STOP REPLICA", "START REPLICA"]).hint(at: name)
                 : "If this stays, look there for a lock, a large transaction or a slow disk.")
     }
 
-    private func returning(_ server: RegisteredServer, _ facts: ObservedServer) -> AlertAnswer? {
+    private func returning(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard server.standing != .held else { return nil }
         let failure = failure(at: server)
         // Advice has become necessary.
         let privileges = failure.contains("denied") ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
+        let needsCopy = facts.channel?.applierError.isEmpty == false
         let hint =
-            facts.channel?.applierError.isEmpty == false
+            needsCopy
             ? Remedy(needsCopy: true).hint(at: server.name)
             : facts.channel?.isRefused == true
                 ? Self.attach(server)
                 : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
-        return AlertAnswer(
-            code: .serverReturning, message: "\(server.name) was the primary, and does not replicate again yet\(failure)", hint: hint)
+        return ServerAlert(
+            code: .serverReturning, predicate: "was the primary, and does not replicate again yet\(failure)", hint: hint,
+            needsCopy: needsCopy)
     }
 
     // MARK: - Replicas that are not registered
@@ -445,7 +450,7 @@ extension ServerOverview {
                 let owner = owners.first(where: { $0.serverID == reader.serverID && $0.serverUUID != uuid })
             else { return nil }
             return AlertAnswer(
-                code: .replicaServerID,
+                code: .replicaServerID, subject: reader.address,
                 message:
                     "the replica at \(reader.address) has the server_id \(owner.serverID) of \(owner.name), and skips its transactions",
                 hint:

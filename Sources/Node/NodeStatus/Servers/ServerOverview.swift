@@ -51,12 +51,15 @@ package struct ServerOverview: Sendable {
         let log = isPrimary(server) && facts?.isReadOnly == false && !view.isBarred ? GTIDSet() : view.log
         let role: ServerStatus.Role =
             server.standing != .member ? .left : reachedBy.isEmpty ? .gone : isPrimary(server) ? .primary : .replica
-        return ServerStatus(
+        let problems = problems(of: server)
+        var status = ServerStatus(
             name: server.name, address: server.address, serverUUID: server.serverUUID, role: role,
             standing: ServerStatus.Standing(server.standing), priority: server.priority, version: facts?.version,
             readOnly: facts?.isReadOnly, lagSeconds: lagSeconds(of: server.name, behind: log),
             missingGTIDSet: facts.map { "\(log.subtracting($0.executed))" },
-            surplusGTIDSet: facts.map { "\($0.executed.subtracting(view.log))" }, reachedBy: reachedBy, problems: problems(of: server))
+            surplusGTIDSet: facts.map { "\($0.executed.subtracting(view.log))" }, reachedBy: reachedBy, problems: problems.map(\.text))
+        status.problemCodes = problems.map(\.code.rawValue)
+        return status
     }
 
     func isPrimary(_ server: RegisteredServer) -> Bool { settings.openPrimary?.name == server.name }
@@ -69,17 +72,18 @@ package struct ServerOverview: Sendable {
     }
 
     /// The alerts about a server with their hints, a failure that they do not name, and advice.
-    private func problems(of server: RegisteredServer) -> [String] {
-        var problems = alerts(about: server).map {
-            "it" + $0.message.dropFirst(server.name.count) + ($0.hint.isEmpty ? "" : ". \($0.hint)")
-        }
-        if server.name != added, let failure = cluster.failover.problems[server.name], !problems.contains(where: { $0.contains(failure) }) {
-            problems.append(failure)
+    private func problems(of server: RegisteredServer) -> [ServerProblem] {
+        var problems = alerts(about: server).map(\.problem)
+        if server.name != added, let failure = cluster.failover.problems[server.name],
+            !problems.contains(where: { $0.text.contains(failure) })
+        {
+            problems.append(ServerProblem(.taskFailed, failure))
         }
         let advice = view.facts[server.name]?.findings(for: role(of: server), .advice) ?? []
         return problems
             + advice.map {
-                ["advice: \($0.problem).", $0.meaning, $0.remedy.hint(at: server.name)].filter { !$0.isEmpty }.joined(separator: " ")
+                let sentences: [String] = ["advice: \($0.problem).", $0.meaning, $0.remedy.hint(at: server.name)]
+                return ServerProblem(.advice, sentences.filter { !$0.isEmpty }.joined(separator: " "))
             }
     }
 
@@ -95,12 +99,12 @@ package struct ServerOverview: Sendable {
         guard let primary = settings.primary else { throw .noServers }
         guard settings.openPrimary != nil || request.to != nil else {
             throw AdminError(
-                .conflict, code: "change_in_progress", message: "the primary is being replaced already",
+                .conflict, code: .changeInProgress, message: "the primary is being replaced already",
                 hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
         }
         if let rival = rival(of: request) {
             throw AdminError(
-                .conflict, code: "change_in_progress", message: "the primary is being replaced with \(rival) already",
+                .conflict, code: .changeInProgress, message: "the primary is being replaced with \(rival) already",
                 hint: "kingbus-ctl history shows who has asked for that. Try again when it has ended.")
         }
         if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.facts[primary.server] == nil,
@@ -108,7 +112,7 @@ package struct ServerOverview: Sendable {
             loginFailures[primary.server] != nil || view.facts[primary.server] != nil
         {
             throw AdminError(
-                .conflict, code: "server_refuses", message: "Kingbus cannot make \(primary.server) read-only",
+                .conflict, code: .serverRefuses, message: "Kingbus cannot make \(primary.server) read-only",
                 hint: "kingbus-ctl servers list shows why. With --force, Kingbus leaves the server as it is.")
         }
         var wanted = settings.servers.filter { $0.name != primary.server }
@@ -124,7 +128,7 @@ package struct ServerOverview: Sendable {
         }
         guard reasons.count == wanted.count else { return }
         throw AdminError(
-            .conflict, code: "no_candidate",
+            .conflict, code: .noCandidate,
             message: wanted.isEmpty
                 ? "no other server is registered"
                 : "no server can take the place of \(settings.openPrimary?.name ?? primary.former): "

@@ -45,10 +45,20 @@ package struct HandoverAnswer: APIObject {
     /// The code of the error after which a client sends the same request again.
     package static let workingCode: String = "handover_working"
 
+    /// What a warning about the preparation of a server is about.
+    package enum WarningCode: String, Sendable {
+        case fewVoters = "few_voters"
+        case noRetention = "no_retention"
+        case serverSettings = "server_settings"
+    }
+
     @Field("The changes, each as a phrase. Empty if there is nothing to do.")
     package var changes: [String] = []
     @Field("What a person should know or do.")
     package var warnings: [String] = []
+    /// Releases before 0.7.0 do not send it.
+    @Field("Only for a preparation: the code of each warning, in the same order, such as no_retention.", .occasional)
+    package var warningCodes: [String]?
     @Field("Whether POST /v1/servers refuses the server unless it is prepared first.")
     package var needsPreparation: Bool = false
     @Field("For a server that leaves: the SQL, without passwords.")
@@ -63,4 +73,11 @@ package struct HandoverAnswer: APIObject {
     package var executedGTIDSet: String = ""
 
     package init() {}
+
+    /// The warnings that remain if the log gets a limit.
+    package var warningsBesidesRetention: [String] {
+        // Fallback for nodes before 0.7.0, which send no codes.
+        guard let warningCodes, warningCodes.count == warnings.count else { return warnings.filter { !$0.contains("retention") } }
+        return zip(warningCodes, warnings).filter { $0.0 != WarningCode.noRetention.rawValue }.map(\.1)
+    }
 }

@@ -98,6 +98,9 @@ package struct ServerStatus: APIObject {
     package var choice: String?
     @Field("The URL with which it is registered, without the password.", .newer)
     package var url: String?
+    /// Releases before 0.7.0 do not send it.
+    @Field("The code of each problem, in the same order: that of its alert, or primary_read_only, task_failed or advice.", .newer)
+    package var problemCodes: [String]?
 
     package init() {}
 

@@ -81,10 +81,22 @@ package struct StatusAnswer: APIObject {
     }
 }
 
+/// The subjects of alerts about things that have no name.
+package enum AlertSubject {
+    package static let cluster: String = "cluster"
+    package static let upstream: String = "upstream"
+    package static let archive: String = "archive"
+    package static let drill: String = "drill"
+}
+
 /// Something that needs a person's attention.
 package struct AlertAnswer: APIObject {
     @Field("For programs. It does not change between releases.")
     package var code: String
+    /// Releases before 0.7.0 do not send it.
+    @Field(
+        "The name of the member, server or consumer, or the address of the replica. Otherwise cluster, upstream, archive or drill.", .newer)
+    package var subject: String?
     @Field("What is wrong, and where.")
     package var message: String
     @Field("What to do. Empty if the message says everything.")
@@ -92,14 +104,26 @@ package struct AlertAnswer: APIObject {
 
     package init() {}
 
-    package init(code: String, message: String, hint: String) {
+    package init(code: String, subject: String? = nil, message: String, hint: String) {
         self.code = code
+        self.subject = subject
         self.message = message
         self.hint = hint
     }
 
-    package init(code: AlertCode, message: String, hint: String) { self.init(code: code.rawValue, message: message, hint: hint) }
+    /// - Parameter subject: nil for an alert about this node. The node adds its name when it collects its alerts.
+    package init(code: AlertCode, subject: String? = nil, message: String, hint: String) {
+        self.init(code: code.rawValue, subject: subject, message: message, hint: hint)
+    }
 
     /// Whether this is an alert with the code.
     package func has(_ code: AlertCode) -> Bool { self.code == code.rawValue }
+
+    /// Whether this alert reports that the member cannot be reached.
+    package func reportsUnreachable(member name: String) -> Bool {
+        guard has(.memberUnreachable) else { return false }
+        // Fallback for nodes before 0.7.0, which send no subject.
+        guard let subject else { return message.hasPrefix("member \(name) ") }
+        return subject == name
+    }
 }

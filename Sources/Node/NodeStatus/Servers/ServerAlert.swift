@@ -1,0 +1,20 @@
+import ClusterAPI
+import LogFormat
+
+/// What is wrong with one registered server. The API reports it twice: as an alert, and as a problem of that server.
+struct ServerAlert {
+    var code: AlertCode
+    /// The message without its subject, such as "does not answer".
+    var predicate: String
+    var hint: String
+    /// Whether a new copy of the data is a remedy.
+    var needsCopy: Bool = false
+    /// Whether the server is the open primary, and was read-only at its last answer.
+    var isReadOnlyPrimary: Bool = false
+
+    func answer(about name: String) -> AlertAnswer { AlertAnswer(code: code, subject: name, message: "\(name) \(predicate)", hint: hint) }
+
+    var problem: ServerProblem {
+        ServerProblem(isReadOnlyPrimary ? .primaryReadOnly : .init(code), "it \(predicate)" + (hint.isEmpty ? "" : ". \(hint)"))
+    }
+}
