@@ -1,5 +1,7 @@
 import ArgumentParser
 import ClusterAPI
+import Common
+import Job
 import Testing
 
 @testable import kingbus_ctl
@@ -36,6 +38,21 @@ import Testing
         var empty = answer(.none, nil, epoch: 0)
         empty.servers = []
         #expect(empty.text.hasPrefix("no MySQL server is registered\n"))
+    }
+
+    @Test(arguments: [true, false], [true, false])
+    func `a forced failover and a rejoin ask only on a terminal, and not with --yes`(hasTerminal: Bool, yes: Bool) throws {
+        let options: [String] = yes ? ["--yes"] : []
+        let dialogue = ScriptedUser(answers: hasTerminal ? ["n", "n"] : nil).dialogue()
+        let forced = try FailoverCommand.Now.parse(["--force"] + options)
+        let rejoin = try ServersCommand.Rejoin.parse(["db1"] + options)
+        let goesOn: Bool = yes || !hasTerminal
+        let changes: Bool = (try? forced.confirm(leaving: "db1", in: dialogue)) != nil
+        let rejoins: Bool = (try? rejoin.propose(in: dialogue)) == true
+        #expect(changes == goesOn)
+        #expect(rejoins == goesOn)
+        let asksIfPlanned = try FailoverCommand.Now.parse(options).confirm(leaving: "db1", in: dialogue)
+        #expect(!asksIfPlanned)
     }
 
     @Test("a change ends when another server is the primary")

@@ -1,3 +1,4 @@
+import Common
 import LogStore
 
 /// Writes measurements in Prometheus's text exposition format, version 0.0.4.
@@ -70,7 +71,7 @@ package struct MetricsWriter {
         let position = positions[name] ?? families.count
         if position == families.count {
             positions[name] = position
-            families.append(Family(kind: kind, text: "# HELP \(name) \(MetricName.escaped(help: help))\n# TYPE \(name) \(kind)\n"))
+            families.append(Family(kind: kind, text: "# HELP \(name) \(MetricText.help(help))\n# TYPE \(name) \(kind)\n"))
         }
         assert(families[position].kind == kind, "\(name) is a \(families[position].kind) already")
         families[position].text += "\(name)\(ending)\(text(labels)) \(value)\n"
@@ -81,7 +82,7 @@ package struct MetricsWriter {
         guard !labels.isEmpty else { return "" }
         let pairs = labels.map { name, value in
             assert(MetricName.isValid(label: name), "\(name) is not a label name")
-            return "\(name)=\"\(MetricName.escaped(label: value))\""
+            return "\(name)=\"\(MetricText.label(value))\""
         }
         return "{\(pairs.joined(separator: ","))}"
     }
@@ -93,7 +94,7 @@ package struct MetricsWriter {
     }
 }
 
-/// The rules of Prometheus's text format for names, and for text in quotes and comments.
+/// The rules of Prometheus's text format for names.
 enum MetricName {
     /// `[a-zA-Z_:][a-zA-Z0-9_:]*`.
     static func isValid(_ name: String) -> Bool {
@@ -104,14 +105,6 @@ enum MetricName {
     static func isValid(label name: String) -> Bool {
         guard let first = name.utf8.first, !isDigit(first) else { return false }
         return name.utf8.allSatisfy { isDigit($0) || $0 == UInt8(ascii: "_") || (0x61...0x7a).contains($0 | 0x20) }
-    }
-
-    static func escaped(label value: String) -> String {
-        escaped(help: value).replacing("\"", with: "\\\"")
-    }
-
-    static func escaped(help text: String) -> String {
-        text.replacing("\\", with: "\\\\").replacing("\n", with: "\\n")
     }
 
     private static func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }

@@ -203,7 +203,9 @@ extension Upstream {
         let url = settings.urls[candidate]
         return .blocked(
             .upstreamCandidateAhead, "\(url) has transactions that neither Kingbus nor the server that it reads from has: \(gtids)",
-            hint: "If it is the primary now, read from it: kingbus-ctl upstream set \(url). If not, they were written there by mistake.")
+            hint:
+                "If it is the primary now, read from it: kingbus-ctl upstream set \(ShellText.word(url)). If not, they were written there by mistake."
+        )
     }
 
     // MARK: - Commits that wait
@@ -220,7 +222,8 @@ extension Upstream {
         let url = settings.urls[candidate]
         return .blocked(
             .upstreamCandidateWaits, "commits at \(url) wait for an acknowledgement, but Kingbus reads from another server",
-            hint: "If it is the primary, read from it: kingbus-ctl upstream set \(url). If not, keep clients away from it, and switch"
+            hint:
+                "If it is the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). If not, keep clients away from it, and switch"
                 + " semi-synchronous replication off there.")
     }
 }

@@ -97,7 +97,8 @@ extension ToolError {
 
     /// `{"error":{"code":"timed_out","hint":"…","message":"…"}}`
     var json: String {
-        let answer = ErrorAnswer(code: apiCode ?? code.name, message: message, hint: hint ?? "")
+        let (message, hint) = (UsageText.ofProcess.withoutPasswords(self.message), UsageText.ofProcess.withoutPasswords(self.hint ?? ""))
+        let answer = ErrorAnswer(code: apiCode ?? code.name, message: message, hint: hint)
         return (try? JSON.encode(answer)).map { String(decoding: $0, as: UTF8.self) } ?? message
     }
 }

@@ -60,6 +60,9 @@ struct FailoverCommand: AsyncParsableCommand {
         @Flag(help: "Change nothing. Show which server would be chosen, why the others would not, and the writes that would delay it.")
         var dryRun = false
 
+        @Flag(help: "Do not ask. The command asks only on a terminal, and only with --force.")
+        var yes = false
+
         @Flag(help: "Before a reboot: change the primary and the leader only if they run on this machine.")
         var away = false
 
@@ -74,8 +77,7 @@ struct FailoverCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if dryRun { return try await showPlan(client) }
-            let begin = ContinuousClock.now
-            let deadline = begin + (timeout?.duration ?? .seconds(60))
+            var begin = ContinuousClock.now
             let outcome = away ? try await prepareNodesForReboot(client) : .success
             let known = try await client.get("/v1/primary").decoded(PrimaryAnswer.self)
             if away, known.address.map(ThisMachine.has) != true {
@@ -83,6 +85,9 @@ struct FailoverCommand: AsyncParsableCommand {
                 try print(result: result) { "no primary runs on this machine\n" }
                 return outcome
             }
+            // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
+            if try confirm(leaving: known.server, in: connection.dialogue) { begin = .now }
+            let deadline = begin + (timeout?.duration ?? .seconds(60))
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
             let answer = try await client.post("/v1/failover", request)
             let left = try answer.decoded(FailoverAnswer.self).epoch
@@ -102,6 +107,19 @@ struct FailoverCommand: AsyncParsableCommand {
                 StandardStreams.write(Array(text.utf8))
             }
             return outcome
+        }
+
+        /// Asks before a forced change, but only on a terminal, so that scripts need no `--yes`.
+        ///
+        /// - Parameter primary: nil if there is none now.
+        /// - Returns: whether a person was asked.
+        /// - Throws: if that person declines.
+        func confirm(leaving primary: String?, in dialogue: Dialogue) throws(ToolError) -> Bool {
+            guard force, !yes, dialogue.canAsk, to == nil || to != primary else { return false }
+            try dialogue.confirm(
+                "Replaces \(primary ?? "the former primary") with \(to ?? "the best server") at once, "
+                    + "without the transactions that the cluster does not have yet")
+            return true
         }
 
         private func showPlan(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -247,7 +265,9 @@ struct FailoverProgress {
     let beganAt: ContinuousClock.Instant
     private var hasBegun = false
     /// What the change last waited for.
-    private var reason = "the former primary is still in use"
+    private var waitedFor: String?
+
+    private var reason: String { waitedFor.map { "it waited for \($0)" } ?? "the former primary is still in use" }
 
     init(epoch: UInt64, beganAt: ContinuousClock.Instant) {
         self.epoch = epoch
@@ -259,15 +279,15 @@ struct FailoverProgress {
         if primary.epoch > epoch, primary.step == .open, let name = primary.server { return .done(name, epoch: primary.epoch) }
         if primary.epoch <= epoch, primary.step == .open {
             guard hasBegun || now - beganAt > Self.startTimeout else { return .waiting(for: reason) }
-            let problems = answer.servers.first { $0.name == primary.server }?.problems ?? []
+            let problems = answer.servers.first { $0.name == primary.server }?.codedProblems ?? []
             // The server's last answer may be from before it was opened again.
-            let causes = problems.filter { !$0.hasPrefix("advice: ") && !$0.hasPrefix("it is the primary, and read-only") }
+            let causes = problems.filter { $0.code != .advice && $0.code != .primaryReadOnly }.map(\.text)
             return .givenUp(because: ([reason] + causes).joined(separator: "; "))
         }
         hasBegun = true
         // After each task, the leader waits a moment for the old primary's answer. That must not replace the real reason.
-        let isMoment = primary.step == .leaving && answer.waitsFor == primary.server && reason.hasPrefix("it waited")
-        if let waitsFor = answer.waitsFor, !isMoment { reason = "it waited for \(waitsFor)" }
+        let isMoment = primary.step == .leaving && answer.waitsFor == primary.server && waitedFor != nil
+        if let waitsFor = answer.waitsFor, !isMoment { waitedFor = waitsFor }
         return .waiting(for: reason)
     }
 }

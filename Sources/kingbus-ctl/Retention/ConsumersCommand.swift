@@ -73,7 +73,7 @@ struct ConsumersCommand: AsyncParsableCommand {
             try print(answer) { () throws(ToolError) in
                 let consumer = try answer.decoded(ConsumersAnswer.self).consumers.first { $0.name == self.name }
                 let name = name.onOneLine
-                let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(name)\n"
+                let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(ShellText.word(name))\n"
                 return "up to \(consumer.map { Wording.bytes($0.holdBytes) } ?? Wording.absent) of the log are kept for \(name)\n"
                     + (consumer?.isUser == false ? advice : "")
             }

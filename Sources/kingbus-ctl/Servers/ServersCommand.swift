@@ -91,10 +91,27 @@ struct ServersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
+        @Flag(help: "Print what the command would do, and change nothing.")
+        var dryRun = false
+
+        @Flag(help: "Do not ask. The command asks only on a terminal.")
+        var yes = false
+
         @Argument(help: "The server.")
         var name: String
 
+        /// Whether to go on. Scripts need no `--yes`.
+        ///
+        /// - Throws: if a person declines.
+        func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+            var dialogue = dialogue
+            (dialogue.isDryRun, dialogue.isConfirmed) = (dryRun, yes)
+            return try dialogue.allows(
+                "If \(name) is held, undoes the transactions that only it has, and lets it replicate", needsYes: false)
+        }
+
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            guard try propose(in: connection.dialogue) else { return .success }
             let answer = try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/rejoin")
             try print(answer) { () throws(ToolError) in
                 let server = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }

@@ -34,14 +34,8 @@ struct ServerTable {
     /// The problems of the servers, except those that an alert reports already.
     var problems: [String] {
         servers.flatMap { server in
-            server.problems.filter { !isKnown($0, at: server) }.map { Wording.brief("\(server.name): \($0)") }
+            server.problems(besides: alerts).map { Wording.brief("\(server.name): \($0)") }
         }
-    }
-
-    /// For the problem "it cannot …" of db2, the text of the alert is "db2 cannot …".
-    private func isKnown(_ problem: String, at server: ServerStatus) -> Bool {
-        let words = problem.hasPrefix("it ") ? problem.dropFirst(3) : problem[...]
-        return alerts.contains { $0.message.contains(server.name) && "\($0.message). \($0.hint)".contains(words) }
     }
 }
 

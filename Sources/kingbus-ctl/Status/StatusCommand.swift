@@ -99,7 +99,7 @@ extension StatusAnswer {
         var first = alerts.filter { $0.has(.noLeader) }
         if !hasLeader, first.isEmpty { first.append(AlertAnswer(code: .noLeader, message: "there is no leader", hint: "")) }
         for member in members where !member.reachable {
-            let known = alerts.first { $0.has(.memberUnreachable) && $0.message.hasPrefix("member \(member.name) ") }
+            let known = alerts.first { $0.reportsUnreachable(member: member.name) }
             first.append(known ?? AlertAnswer(code: .memberUnreachable, message: "member \(member.name) is not reachable", hint: ""))
         }
         if let host = upstream.host, !host.isEmpty, upstream.state != .running, !hasUpstreamFailure {

@@ -119,7 +119,7 @@ struct ClusterPicture {
                 status.members[position].reachable = false
             } else if let address = Self.address(of: member, scheme: endpoint), let source = sources[address], isSilent(source, at: now) {
                 status.members[position].reachable = false
-                alerts.removeAll { $0.has(.memberUnreachable) && $0.message.hasPrefix("member \(member.name) ") }
+                alerts.removeAll { $0.reportsUnreachable(member: member.name) }
                 alerts.append(Self.alert(member, address, source.failure, isHeard: member.reachable && member.name != status.node))
             }
         }
@@ -127,7 +127,7 @@ struct ClusterPicture {
         if let host = status.upstream.host, status.upstream.state == .stopped, !alerts.contains(where: { $0.has(.noPrimary) }) {
             alerts.append(
                 AlertAnswer(
-                    code: "upstream_stopped", message: "the upstream \(host) is stopped",
+                    code: "upstream_stopped", subject: AlertSubject.upstream, message: "the upstream \(host) is stopped",
                     hint: "Start it again with: kingbus-ctl upstream start"))
         }
         status.alerts = alerts
@@ -149,7 +149,7 @@ struct ClusterPicture {
 
     private static func alert(_ member: MemberStatus, _ address: String, _ failure: ToolError?, isHeard: Bool) -> AlertAnswer {
         AlertAnswer(
-            code: .memberUnreachable,
+            code: .memberUnreachable, subject: member.name,
             message: "member \(member.name) does not answer: \(failure?.message ?? address)"
                 + (isHeard ? "; other members heard it in the last seconds" : ""),
             hint: isHeard

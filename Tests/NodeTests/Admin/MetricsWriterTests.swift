@@ -22,6 +22,14 @@ import Testing
                 """)
     }
 
+    @Test func `a line end of Windows and a quote before an accent are escaped, too`() {
+        var metrics = MetricsWriter()
+        metrics.gauge("a", "h", labels: ["uuid": "x\r\ny\"\u{301}"], 1)
+        let bytes = Array(metrics.text.utf8)
+        #expect(bytes.filter { $0 == UInt8(ascii: "\n") }.count == 3)
+        #expect(bytes.filter { $0 == UInt8(ascii: "\\") }.count == 2)
+    }
+
     @Test func `text is escaped, so that no value can end its line`() {
         var metrics = MetricsWriter()
         metrics.gauge("a", "back\\slash\nline \"quoted\"", labels: ["user": "x\\\"\ny"], 1)

@@ -20,6 +20,14 @@ import Testing
         #expect(answer.servers.map(\.role) == [.left, .primary, .replica] && answer.primary.epoch == 2)
     }
 
+    @Test func `a URL with options is one word of the command in a hint`() throws {
+        let overview = ServerSamples.overview(seen: { $0.facts["db3"] = nil }, reported: { $0.silent = ["db3"] })
+        var server = try #require(overview.settings["db3"])
+        server.url = "mysql://k@db3:3306?ssl-mode=verify-identity&ssl-ca=/etc/ca.pem"
+        let hint = try #require(overview.alerts(about: server).first).hint
+        #expect(hint.contains("kingbus-ctl servers add db3 '\(server.url)' --clone"))
+    }
+
     @Test func `a client pairs a problem with its alert by code and subject, or by the words of an older node`() {
         let overview = ServerSamples.overview(seen: { $0.facts["db3"] = nil }, reported: { $0.silent = ["db3"] })
         var server = overview.answer.servers[2]

@@ -1,7 +1,7 @@
 // Draws the page after each answer, and while there is none.
 
 /** Without an answer for this long, everything on the page counts as old. */
-const PATIENCE = 1.8 * SECOND;
+const STALE_AFTER = 1.8 * SECOND;
 
 /** Shows the cluster's state where it is seen in other tabs, too. */
 function mark(level, title) {
@@ -72,7 +72,7 @@ function render() {
 }
 
 /** The API does not answer, or its answer is late. */
-const isStale = () => seen.failure || (seen.status && performance.now() - seen.at > PATIENCE);
+const isStale = () => seen.failure || (seen.status && performance.now() - seen.at > STALE_AFTER);
 
 let wake = () => {};
 const pause = length => new Promise(resolve => { wake = resolve; setTimeout(resolve, length); });

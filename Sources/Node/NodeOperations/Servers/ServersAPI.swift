@@ -118,7 +118,7 @@ struct ServersAPI: ServersBackend {
                     .conflict, code: .notUndoable,
                     message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
                     hint:
-                        "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(server.url) --clone. If the changes may stay only there, run "
+                        "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --clone. If the changes may stay only there, run "
                         + "kingbus-ctl servers errant \(name) --cover --force.")
             }
             try await proposer.commitStep(of: failover) { settings in

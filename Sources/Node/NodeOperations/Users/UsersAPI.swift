@@ -100,7 +100,7 @@ extension ClusterSettings {
             guard (try? sealer.openVerifier(user.sealedVerifier, of: name)) != password else { return }
             throw AdminError(
                 .conflict, code: .userExists, message: "the user '\(name)' exists already, with another password",
-                hint: "Change its password with kingbus-ctl users passwd \(name).")
+                hint: "Change its password with kingbus-ctl users passwd \(ShellText.word(name)).")
         }
         try Self.checkNew(name: name, of: "user")
         guard users.count < Self.maxUsers else {
@@ -142,7 +142,7 @@ extension ClusterSettings {
         guard let index = users.firstIndex(where: { $0.name == name }) else {
             throw AdminError(
                 .notFound, code: .unknownUser, message: "there is no user '\(name)'",
-                hint: "Add it with kingbus-ctl users add \(name).")
+                hint: "Add it with kingbus-ctl users add \(ShellText.word(name)).")
         }
         return index
     }

@@ -43,7 +43,9 @@ extension ServerOverview {
         }
     }
 
-    private static func clone(_ server: RegisteredServer) -> String { "kingbus-ctl servers add \(server.name) \(server.url) --clone" }
+    private static func clone(_ server: RegisteredServer) -> String {
+        "kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone"
+    }
 
     /// What to do if the server has been set up again.
     private static func successor(_ server: RegisteredServer) -> String {
@@ -54,7 +56,7 @@ extension ServerOverview {
         ServerAlert(
             code: .serverLeaving, predicate: "is being given back, and Kingbus no longer looks after it",
             hint: "If the command was interrupted, repeat kingbus-ctl leave or kingbus-ctl servers remove. "
-                + "If the server is to stay, run kingbus-ctl servers add \(server.name) \(server.url) --yes.")
+                + "If the server is to stay, run kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --yes.")
     }
 
     private func causes(at server: RegisteredServer) -> [ServerAlert] {
@@ -254,7 +256,7 @@ extension ServerOverview {
         let hint =
             switch error.code {
             case .refused(.accessDenied), .refused(.accessDeniedNoPassword):
-                "Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE."
+                "Run kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE."
                     + (server.standing == .member
                         ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
                     + (isPrimary(server) || view.facts[name] != nil ? "" : " " + Self.successor(server))
@@ -295,7 +297,9 @@ extension ServerOverview {
         let hasSkipped = !facts.isGroupMember && !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
         if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
         steps.append("Run kingbus-ctl servers remove \(name).")
-        if !facts.isGroupMember { steps.append("Run kingbus-ctl servers add \(name) \(server.url) --password-file FILE --yes.") }
+        if !facts.isGroupMember {
+            steps.append("Run kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE --yes.")
+        }
         return ServerAlert(
             code: .serverOther, predicate: "is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "), needsCopy: hasSkipped)
     }
@@ -350,7 +354,9 @@ extension ServerOverview {
             hint: Self.attach(server))
     }
 
-    private static func attach(_ server: RegisteredServer) -> String { "Run kingbus-ctl attach mysql://root@\(server.address) --run." }
+    private static func attach(_ server: RegisteredServer) -> String {
+        "Run kingbus-ctl attach \(ShellText.word("mysql://root@\(server.address)")) --run."
+    }
 
     // MARK: - Replicas and former primaries
 
