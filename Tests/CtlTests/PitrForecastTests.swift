@@ -47,20 +47,20 @@ import Testing
 
     /// - Parameter log: statements, or `rows shop.orders`. The first one is transaction 11, committed at 11 hours after 1970.
     private func forecast(_ log: [String], has tables: [String] = ["shop.orders"], filter: ReplayFilter? = nil) throws -> PitrForecast {
-        var survey = LogSurvey(ignoresLetterCase: false)
+        var analysis = LogAnalysis(ignoresLetterCase: false)
         for (number, text) in zip(UInt64(11)..., log) {
             let (gtid, time) = (try GTID(parsing: "\(Self.source):\(number)"), number * 3_600_000_000)
             if text.hasPrefix("rows ") {
-                survey.take(rowsOf: Self.table(String(text.dropFirst("rows ".count))), of: gtid, at: time)
+                analysis.take(rowsOf: Self.table(String(text.dropFirst("rows ".count))), of: gtid, at: time)
                 continue
             }
             var bytes: [UInt8] = []
             QueryEvent.encode(text.utf8, database: "shop".utf8, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
-            survey.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: time)
+            analysis.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: time)
         }
         let names = tables.map(Self.table)
         let contents = ServerContents(databases: Set(names.map(\.database)), tables: Set(names))
-        return PitrForecast(plan: try plan(filter: filter), survey: survey, contents: contents)
+        return PitrForecast(plan: try plan(filter: filter), analysis: analysis, contents: contents)
     }
 
     private func refusal(_ forecast: PitrForecast) -> String { refusal { try forecast.check(systemTimeZone: nil) } }
@@ -133,7 +133,7 @@ import Testing
         #expect(refusal(renaming).contains("RENAME TABLE") && refusal(renaming).hasSuffix("use --database crm --database shop"))
         var contents = renaming.contents
         contents.references = [ServerContents.Reference(child: Self.table("crm.log"), parent: Self.table("old.t"))]
-        renaming = PitrForecast(plan: renaming.plan, survey: renaming.survey, contents: contents)
+        renaming = PitrForecast(plan: renaming.plan, analysis: renaming.analysis, contents: contents)
         #expect(refusal(renaming).hasSuffix("use --database crm --database old --database shop"))
         #expect(try refusal(forecast([], filter: ReplayFilter(databases: ["shp"]))).contains("no database shp"))
     }
@@ -157,7 +157,7 @@ import Testing
         #expect(refusal(commit).contains("restore another backup") && !refusal(commit).contains("--skip"))
         #expect(try refusal(forecast(["XA ROLLBACK X'6a',X'',1"])).hasSuffix("--skip \(Self.source):11"))
         #expect(
-            refusal(PitrForecast(plan: commit.plan, survey: commit.survey, contents: .init(preparedXA: ["X'6A',X'',1"]))) == "accepted")
+            refusal(PitrForecast(plan: commit.plan, analysis: commit.analysis, contents: .init(preparedXA: ["X'6A',X'',1"]))) == "accepted")
         #expect(try !ApplierFailure(gtid: GTID(parsing: "\(Self.source):11"), number: 1397, message: "").maySkip)
     }
 
@@ -191,15 +191,15 @@ import Testing
     func systemZone() throws {
         let rows = try forecast(["rows shop.orders"])
         try rows.check(systemTimeZone: "CET")
-        var (survey, bytes) = (rows.survey, [UInt8]())
+        var (analysis, bytes) = (rows.analysis, [UInt8]())
         // The status variable 5 is the session's time_zone.
         let zone: [UInt8] = [5, 6] + "SYSTEM".utf8
         EventEnvelope(serverID: 1, checksum: .none).encode(.query, into: &bytes) { body in
             body += [UInt8](repeating: 0, count: 11) + [UInt8(zone.count), 0]
             body += zone + [0] + Array("ALTER TABLE shop.orders MODIFY paid DATETIME".utf8)
         }
-        survey.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: try GTID(parsing: "\(Self.source):12"), at: 0)
-        let altering = PitrForecast(plan: rows.plan, survey: survey, contents: rows.contents)
+        analysis.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: try GTID(parsing: "\(Self.source):12"), at: 0)
+        let altering = PitrForecast(plan: rows.plan, analysis: analysis, contents: rows.contents)
         try altering.check(systemTimeZone: "UTC")
         #expect(refusal { try altering.check(systemTimeZone: "CET") }.contains("time zone UTC and the primary's in CET"))
     }

@@ -20,7 +20,11 @@ package struct Dialogue: Sendable {
                 TerminalLine.clear()
                 fflush(nil)
                 StandardStreams.write(Array(text.utf8))
-            }, error: { writeToStandardError($0) }, readLine: { Swift.readLine() }, canAsk: { StandardStreams.canAsk })
+            },
+            error: { text in
+                TerminalLine.clear()
+                writeToStandardError(text)
+            }, readLine: { Swift.readLine() }, canAsk: { StandardStreams.canAsk })
     }
 
     /// The program's name, at the beginning of each log line.
@@ -56,8 +60,8 @@ package struct Dialogue: Sendable {
     /// Prints text on stdout, unless the output is JSON.
     package func show(text: String) { if !isJSON { write(text) } }
 
-    /// Prints lines on stdout, unless the output is JSON.
-    package func show(_ lines: [String]) { show(text: lines.map { $0 + "\n" }.joined()) }
+    /// Prints lines on stdout, unless the output is JSON. Names in them cannot control the terminal.
+    package func show(_ lines: [String]) { show(text: lines.map { TerminalText.lines($0) + "\n" }.joined()) }
 
     /// Prints a result on stdout: as JSON, or as the text for people.
     package func print(result: some Encodable, text: () -> String) throws(ToolError) {

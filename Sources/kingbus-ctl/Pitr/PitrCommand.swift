@@ -4,6 +4,7 @@ import ClusterAPI
 import Common
 import DataRecovery
 import Job
+import MySQLClient
 import MySQLWire
 
 struct PitrCommand: LogCommand {
@@ -82,8 +83,17 @@ struct PitrCommand: LogCommand {
     @Flag(help: "End an unfinished recovery where it is: remove its channel, and restore the server's settings.")
     var abort = false
 
+    @Flag(help: "Print what the command would do, and change nothing, also with --run or --abort.")
+    var dryRun = false
+
+    @Flag(help: "With --run or --abort: do not ask for confirmation on a terminal.")
+    var yes = false
+
     @OptionGroup var login: ReplicaLoginOptions
     @OptionGroup var source: LogSourceOptions
+
+    /// Whether the command only prints.
+    var isDryRun: Bool { dryRun || !isRun && !abort }
 
     var reader: HostPort? { (try? MySQLURL(parsing: server.url)).map { HostPort(host: $0.host, port: $0.port) } }
 
@@ -109,12 +119,20 @@ struct PitrCommand: LogCommand {
         let time: TypedTime?
         do { time = try self.time() } catch { throw ToolError(.usage, "\(error)") }
         time?.report(connection)
+        var dialogue = connection.dialogue
+        (dialogue.isDryRun, dialogue.isConfirmed) = (isDryRun, yes)
+        let mysql = MySQLSession(try server.connect(logLevel: connection.logLevel)) { error, _ in ToolError(server: error) }
+        guard !abort else {
+            try await PitrAbortJob(on: mysql, in: dialogue).run(in: dialogue)
+            return .success
+        }
         let request = PitrRequest(
-            time: time, until: until, timeZone: timeZone, before: before, toEnd: toEnd, skip: skip, database: database,
-            acceptErrant: acceptErrant, workers: workers, noSync: noSync, isRun: isRun, abort: abort, dialogue: connection.dialogue)
-        try await request.run(on: try server.connect(logLevel: connection.logLevel), source) { () throws(ToolError) in
+            time: time, until: until, timeZone: timeZone, before: before, skip: skip, databases: database, acceptedErrant: acceptErrant,
+            workers: workers, isWithoutSync: noSync)
+        let job = try await PitrJob(request, on: mysql, from: source, in: dialogue) { () throws(ToolError) in
             try login.account(at: connection)
         }
+        try await job.run(in: dialogue)
         return .success
     }
 

@@ -109,8 +109,8 @@ struct RestoreCommand: LogCommand {
         let hasOutput = into != nil || dump != nil
         if drill.drill {
             try require(
-                !hasOutput && !keep && searchesAccident && spare == nil && !confirmation.dryRun,
-                "--drill cannot be used with --into, --dump, --keep, --before, --until, --spare or --dry-run")
+                !hasOutput && !keep && searchesAccident && spare == nil,
+                "--drill cannot be used with --into, --dump, --keep, --before, --until or --spare")
             return try require(drill.forget == (backup == nil), "--drill needs either --backup or --forget")
         }
         try require(!tables.isEmpty, "name the tables, such as shop.coupons or 'shop.*'")

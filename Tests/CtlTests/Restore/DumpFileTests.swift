@@ -56,11 +56,13 @@ import Testing
     func gtids(text: String) throws {
         let dump = try open(text)
         #expect(dump.gtids == (try GTIDSet(parsing: "\(Self.source):1-5,\(Self.other):1")))
-        #expect(dump.doubt == nil && dump.undefinedDatabase == "shop")
+        #expect(dump.inconsistency == nil && dump.undefinedDatabase == "shop")
     }
 
     @Test("a dump without a binlog position may not fit its GTIDs")
-    func withoutPosition() throws { #expect(try open(Self.dump(head: Self.purged)).doubt?.reason.contains("--source-data") == true) }
+    func withoutPosition() throws {
+        #expect(try open(Self.dump(head: Self.purged)).inconsistency?.reason.contains("--source-data") == true)
+    }
 
     @Test(
         "a file that is not a whole dump with GTIDs is refused before anything is loaded",

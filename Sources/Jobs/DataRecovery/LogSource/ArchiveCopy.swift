@@ -1,6 +1,5 @@
 import Archive
 import BinlogInput
-import ClusterAPI
 import Common
 import Glibc
 import LogFormat
@@ -10,6 +9,8 @@ import ObjectStore
 
 /// The end of an archive, from which the data directory of a ``PrivateNode`` is made. All calls block.
 package struct ArchiveCopy: Sendable {
+    static let spaceHint: String = "name a folder with space for three segments with --temp-dir"
+
     let cluster: LostCluster
     private let keys: ArchiveKeys
     private let credentials: StoreCredentials?
@@ -30,12 +31,7 @@ package struct ArchiveCopy: Sendable {
         }
         // With the pieces after a hole, its transactions are known, and the log on both sides of it can be read.
         do { return try LostCluster(in: store, isAfterHole: true) } catch { guard error.code == .damaged else { throw error } }
-        do { return try LostCluster(in: store) { catalog throws(ArchiveError) in try catalog.openEndBeforeDamage() } } catch {
-            var error = error
-            // These hints are for kingbus-ctl recover.
-            if error.hint?.hasPrefix("to restore") == true { error.hint = nil }
-            throw error
-        }
+        return try LostCluster(in: store, advisesRecover: false) { catalog throws(ArchiveError) in try catalog.openEndBeforeDamage() }
     }
 
     /// The time of the archive's last commit, in seconds since 1970; nil if it has none, or a hole hides it.
@@ -66,7 +62,7 @@ package struct ArchiveCopy: Sendable {
             settings.archive?.sealedKeys = try keys.separated.map { key in
                 try sealer.seal(key.keyFile.withBytes { Array($0.dropLast()) }, label: Sealer.archiveKeyLabel)
             }
-        } catch { throw ToolError(.failure, "\(error)") }
+        } catch { throw ToolError(.failure, "\(error)", hint: Self.spaceHint) }
         try cluster.restore(as: name, in: directory, settings, endsFormerMembers: false)
     }
 }

@@ -17,6 +17,9 @@ package struct LogSource: Sendable {
 
     private static let holeHint = "put the object back from a copy, or choose a cut before the hole"
 
+    /// Whether the nodes are those of a cluster.
+    var isCluster: Bool { login == nil }
+
     /// Refuses a replay that an archive cannot serve, because it has a hole. Call it before anything is changed.
     ///
     /// - Parameters:

@@ -65,11 +65,12 @@ package final class PrivateNode {
             try await blocking { [dataDirectory, secretFile, login] () throws(ToolError) in
                 try copy.restore(as: Self.name, in: dataDirectory, secretFile: secretFile, login: login)
             }
-            guard FileManager.default.createFile(atPath: tokenFile, contents: Data(token.utf8), attributes: [.posixPermissions: 0o600])
-            else { throw .system("\(tokenFile) cannot be written") }
         } catch {
-            guard error.message.contains(folder.path) else { throw error }
-            throw ToolError(error.code, error.message, hint: "name a folder with space for three segments with --temp-dir")
+            guard error.file.hasPrefix(folder.path) else { throw error }
+            throw ToolError(error.code, error.message, hint: ArchiveCopy.spaceHint)
+        }
+        guard FileManager.default.createFile(atPath: tokenFile, contents: Data(token.utf8), attributes: [.posixPermissions: 0o600]) else {
+            throw .system("\(tokenFile) cannot be written", hint: ArchiveCopy.spaceHint)
         }
     }
 
@@ -97,13 +98,11 @@ package final class PrivateNode {
 
     /// - Returns: false if the node has ended.
     private func waitUntilLeading(at endpoint: String) async throws(ToolError) -> Bool {
-        let deadline = ContinuousClock.now + Self.timeout
+        let deadline = Deadline(after: Self.timeout, pollingEvery: Self.pollInterval)
         return try await AdminClient.with([endpoint], token: token, tool: "kingbus-ctl") { client async throws(ToolError) in
             while process?.exitCode == nil {
                 if (try? await client.get("/v1/segments"))?.hasLeader == true { return true }
-                guard .now < deadline else { throw failure("is not ready after \(Self.timeout)") }
-                // Nothing cancels this task.
-                try? await Task.sleep(for: Self.pollInterval)
+                guard await deadline.pause() else { throw failure("is not ready after \(Self.timeout)") }
             }
             return false
         }
@@ -117,8 +116,9 @@ package final class PrivateNode {
 
     /// The node's errors name its address, and their hints are about a cluster. The user knows neither.
     private static func explained(_ error: ToolError, at endpoint: String, _ cluster: LostCluster) -> ToolError {
-        guard error.message.hasPrefix(endpoint + ": ") else { return error }
-        var result = ToolError(error.code, String(error.message.dropFirst(endpoint.count + ": ".count)), apiCode: error.apiCode)
+        var result = error
+        result.message = String(error.message.trimmingPrefix(endpoint + ": "))
+        if error.apiCode != nil { result.hint = nil }
         switch error.apiCode {
         case "archive_unreadable": result.code = .damaged
         case "gtid_purged": result.hint = "the archive begins after \(cluster.purged)"

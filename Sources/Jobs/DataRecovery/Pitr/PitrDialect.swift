@@ -6,6 +6,7 @@ import MySQLClient
 /// MySQL 5.7 has no `SET PERSIST`, and only filters for all channels. With its default settings, it has only the default channel. Releases
 /// of 8.0 before 8.0.26 still have the old words, and are treated like it.
 struct PitrDialect {
+    private static let firstNewRelease = ServerVersion(8, 0, 26)
     private static let filterNames = [
         "DO_DB", "IGNORE_DB", "DO_TABLE", "IGNORE_TABLE", "WILD_DO_TABLE", "WILD_IGNORE_TABLE", "REWRITE_DB",
     ].map { "REPLICATE_" + $0 }
@@ -13,15 +14,17 @@ struct PitrDialect {
     /// Whether the server is older than MySQL 8.0.26.
     let isOld: Bool
 
-    init(of release: ServerVersion) { isOld = release < ServerVersion(8, 0, 26) }
+    init(of release: ServerVersion) { isOld = release < Self.firstNewRelease }
 
     /// The name of the recovery's channel.
     var channel: String { isOld ? "" : PitrPlan.channel }
+    private var words: ReplicationWords { isOld ? .old : ReplicationWords(of: Self.firstNewRelease) }
+
     /// The word in `STOP REPLICA`.
-    var replica: String { isOld ? "SLAVE" : "REPLICA" }
+    var replica: String { words.replica }
     /// The statement that sets a variable for as long as the server can keep it.
     var save: String { isOld ? "SET GLOBAL" : "SET PERSIST" }
-    var showStatus: String { "SHOW \(replica) STATUS" }
+    var showStatus: String { words.showStatus }
     var start: String { "START \(replica) \(forChannel)" }
     var stop: String { "STOP \(replica) \(forChannel)" }
     var reset: String { "RESET \(replica) ALL \(forChannel)" }
@@ -42,8 +45,7 @@ struct PitrDialect {
     ///
     /// - Parameter options: such as `USER='repl'`, without `SOURCE_`.
     func changeSource(to node: HostPort, options: [String] = []) -> String {
-        let all = (["HOST=\(SQLText.quoted(node.host))", "PORT=\(node.port)"] + options).map { (isOld ? "MASTER_" : "SOURCE_") + $0 }
-        return "\(isOld ? "CHANGE MASTER TO" : "CHANGE REPLICATION SOURCE TO") \(all.joined(separator: ", ")) \(forChannel)"
+        words.changeSource(["HOST=\(SQLText.quoted(node.host))", "PORT=\(node.port)"] + options) + " \(forChannel)"
     }
 
     /// The statements that let the server read from another node, while it applies what it has received.

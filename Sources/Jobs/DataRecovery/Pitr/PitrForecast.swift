@@ -8,7 +8,7 @@ import MySQLClient
 struct PitrForecast {
     let plan: PitrPlan
     /// The transactions that the plan applies.
-    let survey: LogSurvey
+    let analysis: LogAnalysis
     let contents: ServerContents
 
     /// Checks that the server will apply these transactions, and with the primary's results.
@@ -26,7 +26,7 @@ struct PitrForecast {
     /// Checks that no DROP or TRUNCATE is applied only because a time was read in UTC.
     func check(unconfirmed time: TypedTime) throws(ToolError) {
         guard let other = time.alternative,
-            let removal = survey.removals.first(where: { $0.statement.microseconds >= other.microseconds })
+            let removal = analysis.removals.first(where: { $0.statement.microseconds >= other.microseconds })
         else { return }
         throw .refusal(
             "\(time.typed) is \(time.understood), so \(removal.statement.shown) would be applied; it is not before \(other.understood)",
@@ -35,7 +35,7 @@ struct PitrForecast {
 
     /// What a person should know before the run.
     var warnings: [String] {
-        guard plan.filter != nil, let statement = survey.rowStatements.values.min(by: { $0.microseconds < $1.microseconds }) else {
+        guard plan.filter != nil, let statement = analysis.rowStatements.values.min(by: { $0.microseconds < $1.microseconds }) else {
             return []
         }
         return [
@@ -48,7 +48,7 @@ struct PitrForecast {
     func lacking(of primary: Set<TableName>) -> Set<TableName> {
         primary.filter { name in
             let isThere = name.table.isEmpty ? contents.databases.contains(name.database) : contents.tables.contains(name)
-            return includes(name) && !isThere && !survey.created.contains(name)
+            return includes(name) && !isThere && !analysis.created.contains(name)
         }
     }
 
@@ -56,12 +56,12 @@ struct PitrForecast {
 
     /// The databases that the server has, or gets from the log.
     private var databases: Set<String> {
-        contents.databases.union(survey.created.union(survey.dropped).filter(\.table.isEmpty).map(\.database))
+        contents.databases.union(analysis.created.union(analysis.dropped).filter(\.table.isEmpty).map(\.database))
     }
 
     private func checkTimeZone(_ upstream: String?) throws(ToolError) {
         let own = plan.server.systemTimeZone
-        guard let upstream, !SystemTimeZone.mayBeSame(own, upstream), let statement = survey.systemZoneStatement else { return }
+        guard let upstream, !SystemTimeZone.mayBeSame(own, upstream), let statement = analysis.systemZoneStatement else { return }
         throw .refusal(
             "its machine is in the time zone \(own) and the primary's in \(upstream), so \(statement.shown) would give other values",
             "start its mysqld with the primary's zone in the environment, for example TZ=Europe/Berlin")
@@ -72,11 +72,11 @@ struct PitrForecast {
             throw .refusal("it has no database \(unknown), and the log does not create one", "check the name after --database")
         }
         // Other names in a statement can be aliases.
-        let known = contents.databases.union(survey.created.union(survey.dropped).map(\.database))
+        let known = contents.databases.union(analysis.created.union(analysis.dropped).map(\.database))
         var wider = Set(filter.databases)
         var reasons: [String] = []
         while true {
-            if let (database, statement) = survey.linked(to: wider).filter({ known.contains($0.key) }).min(by: { $0.key < $1.key }) {
+            if let (database, statement) = analysis.linked(to: wider).filter({ known.contains($0.key) }).min(by: { $0.key < $1.key }) {
                 wider.insert(database)
                 reasons.append("\(statement.shown) also uses \(database)")
             } else if let key = contents.references.first(where: { wider.contains($0.child.database) != wider.contains($0.parent.database) }
@@ -99,12 +99,12 @@ struct PitrForecast {
     private func checkTables() throws(ToolError) {
         let databases = databases
         // A statement without row events may change a temporary table.
-        let absent = survey.needed.keys.filter {
-            !$0.table.isEmpty && !contents.tables.contains($0) && survey.rowStatements[$0.database] == nil
+        let absent = analysis.needed.keys.filter {
+            !$0.table.isEmpty && !contents.tables.contains($0) && analysis.rowStatements[$0.database] == nil
         }
-        let missing = Set(absent + survey.created.filter { !databases.contains($0.database) }).filter(includes).sorted()
+        let missing = Set(absent + analysis.created.filter { !databases.contains($0.database) }).filter(includes).sorted()
         guard !missing.isEmpty else { return }
-        let own = contents.databases.subtracting(ServerContents.systemDatabases)
+        let own = contents.databases.subtracting(SQLText.systemDatabases)
         let hint =
             !plan.skip.isEmpty && missing.contains { databases.contains($0.database) }
             ? "a skipped transaction may create them; else the backup is not fully loaded"
@@ -116,9 +116,9 @@ struct PitrForecast {
 
     private func checkXA() throws(ToolError) {
         let prepared = Set(contents.preparedXA.map { $0.lowercased() })
-        let unknown = survey.earlierXA.filter { !prepared.contains(String(decoding: $0.key, as: UTF8.self).lowercased()) }.values
+        let unknown = analysis.earlierXA.filter { !prepared.contains(String(decoding: $0.key, as: UTF8.self).lowercased()) }.values
             .sorted { $0.microseconds < $1.microseconds }
-        if let commit = unknown.first(where: { !$0.text.uppercased().hasPrefix("XA ROLLBACK") }) {
+        if let commit = unknown.first(where: { $0.outline.object != "ROLLBACK" }) {
             throw .refusal("it lacks the rows that \(commit.shown) commits", ApplierFailure.earlierXAHint)
         }
         guard let rollback = unknown.first else { return }

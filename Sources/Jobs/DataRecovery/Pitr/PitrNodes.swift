@@ -46,22 +46,22 @@ struct PitrNodes {
 
     /// Reads the log at a node.
     func scan(at node: HostPort) throws(ToolError) -> LogScan {
-        do { return LogScan(node: try url(node, before: nil), password: secret) } catch { throw ToolError(server: error) }
+        LogScan(node: try url(node, before: nil), password: secret)
     }
 
     /// The primary's databases, with an empty table, and its tables in those of `databases`; nil if the node does not show them to the user.
     ///
     /// - Parameter ignoresLetterCase: whether `databases` and the result are in lower case.
     func primaryTables(at node: HostPort, in databases: Set<String>, ignoresLetterCase: Bool) -> Set<TableName>? {
-        guard let connection = try? MySQLConnection(to: url(node, before: nil), password: secret, options: Self.options) else { return nil }
+        guard let session = try? session(at: node) else { return nil }
         func names(_ question: String) -> [String]? {
-            (try? connection.query(question)).map { rows in rows.rows.indices.compactMap { rows.text(row: $0, column: 0) } }
+            try? session.rows(question).compactMap(\.first)
         }
         func folded(_ name: String) -> String { ignoresLetterCase ? name.lowercased() : name }
-        guard let all = names("SHOW DATABASES")?.filter({ !ServerContents.systemDatabases.contains($0) }), !all.isEmpty else { return nil }
+        guard let all = names("SHOW DATABASES")?.filter({ !SQLText.systemDatabases.contains($0) }), !all.isEmpty else { return nil }
         var found = Set(all.map { TableName(database: folded($0), table: "") })
         for database in all where databases.contains(folded(database)) {
-            guard let tables = names("SHOW TABLES FROM `\(database.replacing("`", with: "``"))`") else { return nil }
+            guard let tables = names("SHOW TABLES FROM \(SQLText.identifier(database))") else { return nil }
             found.formUnion(tables.map { TableName(database: folded(database), table: folded($0)) })
         }
         return found
@@ -77,16 +77,13 @@ struct PitrNodes {
     }
 
     private func log(at node: HostPort) throws(ToolError) -> Log {
-        let (answer, format, zone): (ResultSet, ResultSet, String?)
-        do throws(ClientError) {
-            let connection = try MySQLConnection(to: url(node, before: nil), password: secret, options: Self.options)
-            answer = try connection.query(
-                "SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, @@GLOBAL.lower_case_table_names, @@GLOBAL.version,"
-                    + " @@GLOBAL.collation_server"
-            )
-            format = try connection.query("SHOW GLOBAL VARIABLES LIKE 'binlog_format'")
-            zone = connection.upstreamSystemTimeZone()
-        } catch { throw explained(error) }
+        let session = try session(at: node)
+        let answer = try session.query(
+            "SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, @@GLOBAL.lower_case_table_names, @@GLOBAL.version,"
+                + " @@GLOBAL.collation_server"
+        )
+        let format = try session.query("SHOW GLOBAL VARIABLES LIKE 'binlog_format'")
+        let zone = session.connection.upstreamSystemTimeZone()
         guard answer.text(row: 0, column: 0) == clusterUUID, let executed = try? GTIDSet(parsing: answer.text(row: 0, column: 1) ?? ""),
             let purged = try? GTIDSet(parsing: answer.text(row: 0, column: 2) ?? "")
         else { throw ToolError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise at the nodes") }
@@ -126,6 +123,12 @@ struct PitrNodes {
         return false
     }
 
+    private func session(at node: HostPort) throws(ToolError) -> MySQLSession {
+        try MySQLSession(to: url(node, before: nil), password: secret, profile: .serverDefaults, options: Self.options) { error, _ in
+            explained(error)
+        }
+    }
+
     private static var options: MySQLConnection.Options {
         var options = MySQLConnection.Options()
         options.connectTimeoutMilliseconds = 5000
@@ -134,9 +137,9 @@ struct PitrNodes {
 
     private var secret: SecretBytes { SecretBytes(Array(password.utf8)) }
 
-    private func url(_ node: HostPort, before: GTID?) throws(ClientError) -> MySQLURL {
+    private func url(_ node: HostPort, before: GTID?) throws(ToolError) -> MySQLURL {
         guard var url = try? MySQLURL(parsing: "mysql://\(node)") else {
-            throw ClientError(.unreachable, at: "\(node)", "this is not an address")
+            throw ToolError(.unreachable, file: "\(node)", "this is not an address")
         }
         url.user = PitrPlan.login(of: user, before: before)
         return url

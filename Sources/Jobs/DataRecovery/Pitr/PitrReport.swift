@@ -65,10 +65,10 @@ struct PitrReport: Encodable {
     }
 
     /// Adds what a run will do.
-    mutating func add(_ survey: LogSurvey, statements: [String]) {
+    mutating func add(_ analysis: LogAnalysis, statements: [String]) {
         self.statements = statements
-        removalCount = survey.removalCount
-        removals = survey.removals.map(\.statement).map {
+        removalCount = analysis.removalCount
+        removals = analysis.removals.map(\.statement).map {
             let fraction = String(1_000_000 + $0.microseconds % 1_000_000).dropFirst()
             return Removal(
                 gtid: "\($0.gtid)", time: "\(Wording.time($0.microseconds / 1_000_000).dropLast()).\(fraction)Z", statement: $0.text)
@@ -115,7 +115,7 @@ struct PitrReport: Encodable {
             return "Its list of tables was not compared with the primary's; docs/pitr.md says how to allow that.\n"
         }
         guard !missingTables.isEmpty else { return "" }
-        return "It lacks these tables of the primary, so the backup may not be fully loaded: \(missingTables.briefList)\n"
+        return "It lacks these tables of the primary, so the backup may not be fully loaded: \(missingTables.briefList.onOneLine)\n"
     }
 
     /// What `--run` would do.
@@ -137,31 +137,8 @@ struct PitrReport: Encodable {
         if events.areDue { lines.append("Its scheduled events then run. To prevent that, first: SET GLOBAL event_scheduler = OFF") }
         if !eventStatements.isEmpty {
             lines.append("The events that the log has created or changed are disabled. If it becomes the primary, enable those that ran:")
-            lines += eventStatements.map { "  \($0.onOneLine);" }
+            lines.append(String(PastedSQL.text(of: eventStatements.map { $0 + ";" }).dropLast()))
         }
         return lines.map { $0 + "\n" }.joined() + tablesText
-    }
-}
-
-/// The result of `--abort`, for people and as `--output json` prints it.
-struct PitrAbortReport: Encodable {
-    var server: String
-    /// False if the server had no unfinished recovery.
-    var isAborted: Bool = false
-    var executedGTIDSet: String
-    /// The transactions that it counts as executed, although they were skipped.
-    var skippedGTIDSet: String = ""
-
-    enum CodingKeys: String, CodingKey {
-        case server
-        case isAborted = "aborted"
-        case executedGTIDSet = "executed_gtid_set"
-        case skippedGTIDSet = "skipped_gtid_set"
-    }
-
-    var text: String {
-        guard isAborted else { return "\(server) has no unfinished recovery. Nothing was changed.\n" }
-        return "The recovery is aborted. \(server) stays read-only, and has these transactions: \(Wording.briefSet(executedGTIDSet))\n"
-            + (skippedGTIDSet.isEmpty ? "" : "These of them were skipped: \(Wording.briefSet(skippedGTIDSet))\n")
     }
 }

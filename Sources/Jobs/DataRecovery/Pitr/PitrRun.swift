@@ -15,9 +15,9 @@ struct PitrRun {
     private static let stallSeconds = 5
 
     let plan: PitrPlan
-    let mysql: MySQLConnection
+    let mysql: MySQLSession
     let nodes: PitrNodes
-    let logLevel: LogLevel
+    let dialogue: Dialogue
     /// Asked ten times a second. If it returns true, or the task is cancelled, the run stops the channel and restores the settings.
     var isInterrupted: () -> Bool = { false }
 
@@ -61,7 +61,7 @@ struct PitrRun {
             case .reportApplierError: try passApplierError(sample)
             case .changeNode(let reason):
                 guard let next = try? nodes.node(for: plan, after: node) else { break }
-                log(.notice, "the server now reads from \(next): \(reason)")
+                dialogue.report("the server now reads from \(next): \(reason)")
                 try mysql.execute(recovery: dialect.change(to: next))
                 node = next
             }
@@ -69,15 +69,15 @@ struct PitrRun {
             if done != stall.done {
                 stall = (done, now, nil)
             } else if now - stall.since >= .seconds(Self.stallSeconds) {
-                let cause = ServerSessions(of: mysql).stallText
-                if let cause, cause != stall.text { log(.warning, cause) }
+                let cause = ServerSessions(of: mysql.connection).stallText
+                if let cause, cause != stall.text { dialogue.warn(cause) }
                 stall = (done, now, cause)
             }
             let text = Self.progress(done: done, of: missing.count, rate)
             if hasTerminal {
                 TerminalLine.show(text)
             } else if now >= nextReport {
-                log(.notice, text)
+                dialogue.report(text)
                 nextReport = now + Self.reportInterval
             }
             // The next round sees a cancellation.
@@ -96,7 +96,8 @@ struct PitrRun {
     /// Lets the server go on if the filter should have left the failed statement out.
     private func passApplierError(_ sample: PitrWatch.Sample) throws(ToolError) {
         let failure =
-            ApplierFailure(on: mysql, dialect) ?? ApplierFailure(gtid: nil, number: 0, message: sample.channel?.applierError ?? "")
+            ApplierFailure(on: mysql.connection, dialect)
+            ?? ApplierFailure(gtid: nil, number: 0, message: sample.channel?.applierError ?? "")
         if let gtid = failure.gtid, !sample.executed.contains(gtid), plan.filter?.excludesStatement(ofError: failure.message) == true {
             var gtids = GTIDSet()
             gtids.insert(gtid)
@@ -108,41 +109,37 @@ struct PitrRun {
     }
 
     private func interruption() -> ToolError {
-        log(.notice, "stopping: the server first ends the transactions that it has begun")
+        dialogue.report("stopping: the server first ends the transactions that it has begun")
         mysql.cancelBlockedAppliers()
         return ToolError(
             .failure, "the recovery was interrupted, and \(mysql.endpoint) is not at the cut",
             hint: "\(ToolError.goOn), or end the recovery with --abort")
     }
 
-    private func log(_ level: LogLevel, _ text: String) {
-        TerminalLine.clear()
-        level.logLine(text, tool: "kingbus-ctl", threshold: logLevel)
-    }
-
     private func sample() throws(ToolError) -> PitrWatch.Sample {
-        do throws(ClientError) { return try PitrWatch.Sample(of: mysql, dialect) } catch {
-            var error = ToolError(server: error)
+        do throws(ClientError) { return try PitrWatch.Sample(of: mysql.connection, dialect) } catch {
+            var error = mysql.error(for: error)
             error.hint = ToolError.goOn
             throw error
         }
     }
 }
 
-extension MySQLConnection {
+extension MySQLSession {
     /// `STOP REPLICA` waits for the transactions that are being applied.
     private static let recoveryStatementMilliseconds: UInt64 = 86_400_000
 
     /// Runs statements of a ``PitrPlan``, up to the first one that fails.
     func execute(recovery statements: [String]) throws(ToolError) {
-        let usual = answerTimeoutMilliseconds
-        answerTimeoutMilliseconds = Self.recoveryStatementMilliseconds
-        defer { answerTimeoutMilliseconds = usual }
+        let usual = connection.answerTimeoutMilliseconds
+        connection.answerTimeoutMilliseconds = Self.recoveryStatementMilliseconds
+        defer { connection.answerTimeoutMilliseconds = usual }
         for statement in statements {
-            do throws(ClientError) { try query(statement) } catch {
-                let blockers = error.code == .server(.lockWaitTimeout) ? ServerSessions(of: self).blockerText : nil
+            do throws(ClientError) { try connection.query(statement) } catch {
+                let blockers = error.code == .server(.lockWaitTimeout) ? ServerSessions(of: connection).blockerText : nil
+                let place = self.error(for: error)
                 throw ToolError(
-                    ToolError(server: error).code, error.failure(of: statement),
+                    place.code, file: place.file, String(error.failure(of: statement).trimmingPrefix("\(endpoint): ")),
                     hint: (blockers.map { "\($0); then " } ?? "") + ToolError.goOn)
             }
         }
@@ -150,16 +147,6 @@ extension MySQLConnection {
 
     /// Lets the transactions of replication that wait for a metadata lock fail. `STOP REPLICA` would wait for as long as the lock is held.
     func cancelBlockedAppliers() {
-        for id in ServerSessions(of: self).blockedAppliers { _ = try? query("KILL QUERY \(id)") }
-    }
-
-    /// The XIDs of the XA transactions that are prepared and not ended, as `XA COMMIT` takes them.
-    func preparedTransactions() throws(ClientError) -> [String] {
-        let rows = try query("XA RECOVER CONVERT XID")
-        return rows.rows.indices.map { row in
-            let digits = (rows.text(row: row, column: "data") ?? "").dropFirst("0x".count)
-            let split = 2 * Int(rows.text(row: row, column: "gtrid_length").flatMap { UInt8($0) } ?? 0)
-            return "X'\(digits.prefix(split))',X'\(digits.dropFirst(split))',\(rows.text(row: row, column: "formatID") ?? "1")"
-        }
+        for id in ServerSessions(of: connection).blockedAppliers { _ = try? query("KILL QUERY \(id)") }
     }
 }

@@ -15,7 +15,7 @@ struct ReplayFilter: Hashable {
 
     /// The values of `CHANGE REPLICATION FILTER`, by the names of the filters.
     var rules: [String: String] {
-        let patterns = databases.sorted().map { SQLText.quoted($0.replacing(/[\\_%]/) { "\\\($0.output)" } + ".%") }
+        let patterns = databases.sorted().map { SQLText.quoted($0.escaping(["\\": "\\\\", "_": "\\_", "%": "\\%"]) + ".%") }
         return [
             "REPLICATE_WILD_DO_TABLE": patterns.joined(separator: ", "),
             "REPLICATE_IGNORE_TABLE": ignoredTables.sorted().map(\.quoted).joined(separator: ", "),
@@ -23,7 +23,7 @@ struct ReplayFilter: Hashable {
     }
 
     /// The options of `pitr` that name the same databases.
-    var optionText: String { databases.sorted().map { "--database \(Self.shellWord($0))" }.joined(separator: " ") }
+    var optionText: String { databases.sorted().map { "--database \(ShellText.word($0))" }.joined(separator: " ") }
 
     /// Whether the tables of a database are changed.
     func includes(_ database: String) -> Bool { databases.isEmpty || databases.contains(database) }
@@ -31,10 +31,10 @@ struct ReplayFilter: Hashable {
     /// Whether a table is changed.
     func includes(_ table: TableName) -> Bool { includes(table.database) && !ignoredTables.contains(table) }
 
-    /// The transactions of a survey that create, alter or drop other databases.
-    func otherDatabaseStatements(in survey: LogSurvey) -> GTIDSet {
-        let own = Set(databases.map { survey.ignoresLetterCase ? $0.lowercased() : $0 })
-        return survey.databaseStatements.reduce(GTIDSet()) { own.isEmpty || own.contains($1.key) ? $0 : $0.union($1.value) }
+    /// The transactions of an analysis that create, alter or drop other databases.
+    func otherDatabaseStatements(in analysis: LogAnalysis) -> GTIDSet {
+        let own = Set(databases.map { analysis.ignoresLetterCase ? $0.lowercased() : $0 })
+        return analysis.databaseStatements.reduce(GTIDSet()) { own.isEmpty || own.contains($1.key) ? $0 : $0.union($1.value) }
     }
 
     /// Whether an applier's error is from a statement about a routine or an event of another database. Such a statement names no table, so
@@ -47,18 +47,14 @@ struct ReplayFilter: Hashable {
             (?:PROCEDURE|FUNCTION|EVENT) \s+ (?:IF\s+(?:NOT\s+)?EXISTS\s+)?
             (?:(?:`((?:[^`]|``)+)`|"([^"]+)"|([^\s.`"(']+))\s*\.)?
             /#
-        guard let found = message.firstMatch(of: pattern)?.output else { return false }
-        let database = found.2.map { $0.replacing("``", with: "`") } ?? found.3 ?? found.4 ?? found.1
+        guard let found = message.firstMatch(of: pattern.matchingSemantics(.unicodeScalar))?.output else { return false }
+        let database = found.2.map { SQLText.name(betweenBackticks: String($0)) } ?? String(found.3 ?? found.4 ?? found.1)
         // The server may ignore the letter case.
         return !databases.isEmpty && !databases.contains { $0.lowercased() == database.lowercased() }
     }
 
     static func == (left: ReplayFilter, right: ReplayFilter) -> Bool { left.rules == right.rules }
     func hash(into hasher: inout Hasher) { hasher.combine(rules) }
-
-    private static func shellWord(_ name: String) -> String {
-        name.wholeMatch(of: /[\w-]+/) == nil ? "'\(name.replacing("'", with: "'\\''"))'" : name
-    }
 }
 
 /// The filter as one word of a ``PitrNote``: `shop,crm,shop.hits`. Other bytes than letters, digits and `_` are written as `%2e`.

@@ -51,6 +51,21 @@ struct RestoredServer {
 }
 
 extension RestoredServer {
+    /// A killed command keeps its lock until its last statement ends.
+    private static let lockSeconds = 10
+
+    /// Asks the server for `pitr`.
+    ///
+    /// - Parameter locks: whether to make sure first that no other command works on it. The lock ends with the session.
+    static func read(in session: MySQLSession, locks: Bool) throws(ToolError) -> RestoredServer {
+        if locks, try session.value("SELECT GET_LOCK('\(PitrPlan.channel)', \(lockSeconds))") != "1" {
+            throw .refusal(
+                "another kingbus-ctl pitr works on it",
+                "wait for it, or end it; SELECT IS_USED_LOCK('\(PitrPlan.channel)') shows its connection there")
+        }
+        return try session.read(RestoredServer.init(of:))
+    }
+
     /// Asks the server. Nothing is changed there.
     init(of connection: MySQLConnection) throws(ClientError) {
         replica = try ReplicaServer(of: connection)
@@ -66,7 +81,7 @@ extension RestoredServer {
             """
             SELECT @@GLOBAL.\(dialect.name(of: PitrNote.variable)), \
             EXISTS (SELECT 1 FROM information_schema.schemata \
-            WHERE schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')), \
+            WHERE schema_name NOT IN (\(SQLText.list(SQLText.systemDatabases)))), \
             @@GLOBAL.lower_case_table_names <> 0, @@GLOBAL.relay_log_space_limit <> 0, @@GLOBAL.system_time_zone
             """)
         noteText = answer.text(row: 0, column: 0) ?? ""

@@ -10,9 +10,6 @@ struct ServerContents {
         var parent: TableName
     }
 
-    /// MySQL's own databases.
-    static let systemDatabases: Set<String> = ["mysql", "sys", "information_schema", "performance_schema"]
-
     var databases: Set<String> = []
     /// Its tables and views.
     var tables: Set<TableName> = []
@@ -54,4 +51,16 @@ extension TableName {
 extension [String] {
     /// The first names, for a message.
     var briefList: String { prefix(10).joined(separator: ", ") + (count > 10 ? ", and \(count - 10) more" : "") }
+}
+
+extension MySQLConnection {
+    /// The XIDs of the XA transactions that are prepared and not ended, as `XA COMMIT` takes them.
+    func preparedTransactions() throws(ClientError) -> [String] {
+        let rows = try query("XA RECOVER CONVERT XID")
+        return rows.rows.indices.map { row in
+            let digits = (rows.text(row: row, column: "data") ?? "").dropFirst("0x".count)
+            let split = 2 * Int(rows.text(row: row, column: "gtrid_length").flatMap { UInt8($0) } ?? 0)
+            return "X'\(digits.prefix(split))',X'\(digits.dropFirst(split))',\(rows.text(row: row, column: "formatID") ?? "1")"
+        }
+    }
 }

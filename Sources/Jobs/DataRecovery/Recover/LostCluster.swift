@@ -1,6 +1,5 @@
 import Archive
 import BinlogInput
-import ClusterAPI
 import Common
 import Glibc
 import LogFormat
@@ -39,13 +38,15 @@ struct LostCluster: Sendable {
         }
     }
 
-    /// - Parameter findEnd: chooses the segments that are restored.
-    init(in store: ArchiveStore, findEnd: (ArchiveCatalog) throws(ArchiveError) -> OpenEnd) throws(ToolError) {
+    /// - Parameters:
+    ///   - advisesRecover: whether hints are for a user of `recover`.
+    ///   - findEnd: chooses the segments that are restored.
+    init(in store: ArchiveStore, advisesRecover: Bool = true, findEnd: (ArchiveCatalog) throws(ArchiveError) -> OpenEnd) throws(ToolError) {
         let catalog = ArchiveCatalog(store, timeline: try store.timelineOfURL())
         let end: OpenEnd
         do throws(ArchiveError) {
             end = try findEnd(catalog)
-        } catch { throw Self.withHint(ToolError(error), isDamage: error.code == .damaged) }
+        } catch { throw Self.withHint(ToolError(error), isWanted: advisesRecover && error.code == .damaged) }
         (timeline, hole) = (catalog.timeline.id, end.hole)
         let later = end.hole == nil ? nil : (try? catalog.openEndAfterHole())?.knownState
         hasLaterSegment = later?.index ?? 0 > end.knownState?.index ?? 0
@@ -55,7 +56,7 @@ struct LostCluster: Sendable {
                 end.hole.map(ToolError.init)
                 ?? ToolError(.failure, file: store.location(of: "\(timeline)"), "the timeline has no entries yet")
             if hasLaterSegment {
-                error.hint = "to restore the pieces after the hole, add --after-hole"
+                error.hint = advisesRecover ? "to restore the pieces after the hole, add --after-hole" : nil
             } else if let other = (try? end.hiddenTransactions())?.last {
                 error.hint = "the archive has \(other); add timeline=\(other.timeline) to the URL"
             }
@@ -69,7 +70,7 @@ struct LostCluster: Sendable {
                 let time = try segment.readChecked { _ in }.latest
                 latest = latest ?? time
             }
-        } catch { throw Self.withHint(error, isDamage: error.code == .damaged) }
+        } catch { throw Self.withHint(error, isWanted: advisesRecover && error.code == .damaged) }
         guard (end.tails.last?.file.pieces.last?.chain ?? end.lastSegment?.name.chain) == ShortChain(state.chain) else {
             throw ToolError(.damaged, file: last.path, "the last entry is not the one that the object's name says")
         }
@@ -86,9 +87,9 @@ struct LostCluster: Sendable {
         } catch { throw ToolError(error) }
     }
 
-    private static func withHint(_ error: ToolError, isDamage: Bool) -> ToolError {
+    private static func withHint(_ error: ToolError, isWanted: Bool) -> ToolError {
         var error = error
-        guard isDamage, error.hint == nil else { return error }
+        guard isWanted, error.hint == nil else { return error }
         error.hint =
             "to restore what is before the damaged object, move it out of the archive"
             + (error.file.contains("/segments/") ? "; to restore the pieces after it, and leave a hole, add --after-hole" : "")

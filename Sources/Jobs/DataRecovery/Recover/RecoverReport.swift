@@ -75,9 +75,10 @@ struct RecoverReport {
         if secretFile == nil, FileState("\(directory)/secret") == nil {
             steps.append(
                 "Copy the old secret file to \(directory)/secret, or name it with --secret-file. If it is lost, make a new one with "
-                    + "(umask 077; openssl rand -hex 32 > \(directory)/secret).")
+                    + "(umask 077; openssl rand -hex 32 > \(ShellText.word(directory))/secret).")
         }
-        steps.append("Start the node: kingbus-node --name \(name) --data-dir \(directory), with your other options.")
+        steps.append(
+            "Start the node: kingbus-node --name \(ShellText.word(name)) --data-dir \(ShellText.word(directory)), with your other options.")
         if let step = login.nextStep { steps.append(step) }
         if case let commands = secretCommands, !commands.isEmpty {
             steps.append((["Only if the secret is new, set these again:"] + commands).joined(separator: "\n"))
@@ -110,11 +111,14 @@ struct RecoverReport {
             settings.archive?.sealedKeys.isEmpty == false ? " --key-file FILE" : "",
         ].joined()
         let upstream = settings.upstream.sealedPassword.isEmpty || settings.failover.primary != nil ? [] : settings.upstream.urls
-        return (upstream.isEmpty ? [] : ["kingbus-ctl upstream set \(upstream.joined(separator: " ")) --password-file FILE"])
+        return
+            (upstream.isEmpty
+            ? [] : ["kingbus-ctl upstream set \(upstream.map(ShellText.word).joined(separator: " ")) --password-file FILE"])
             + settings.failover.servers.filter { !$0.sealedPassword.isEmpty }.map {
-                "kingbus-ctl servers add \($0.name) \($0.url) --password-file FILE"
+                "kingbus-ctl servers add \($0.name) \(ShellText.word($0.url)) --password-file FILE"
             }
-            + settings.users.map { "kingbus-ctl users passwd \($0.name)" } + (archive.isEmpty ? [] : ["kingbus-ctl archive set" + archive])
+            + settings.users.map { "kingbus-ctl users passwd \(ShellText.word($0.name))" }
+            + (archive.isEmpty ? [] : ["kingbus-ctl archive set" + archive])
     }
 
     var doneText: String {

@@ -1,5 +1,4 @@
 import Archive
-import ClusterAPI
 import Common
 import LogFormat
 import NodeBase

@@ -79,7 +79,7 @@ struct RemainingNode {
             let owner = getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "#\(status.st_uid)"
             throw ToolError(
                 .usage, "\(directory) belongs to the user \(owner), who could not use the files that root creates there",
-                hint: "run the command as this user, with sudo -u \(owner)")
+                hint: "run the command as this user, with sudo -u \(ShellText.word(owner))")
         }
         do throws(LogError) { try Log.checkIsFree(directory: directory) } catch { throw ToolError(dataDirectory: error) }
     }

@@ -5,13 +5,21 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// A statement of the log, for a message.
+/// A statement of the log.
 struct ScannedStatement: Hashable {
     let gtid: GTID
     /// Its commit time, in microseconds since 1970.
     let microseconds: UInt64
-    /// Its beginning, on one line and without passwords.
+    /// Its beginning, on one line and without passwords. It is cut, so it is only for messages.
     let text: String
+    let outline: StatementOutline
+
+    init(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
+        self.gtid = gtid
+        self.microseconds = microseconds
+        text = query.excerpt
+        outline = StatementOutline(query)
+    }
 }
 
 /// Gets what a ``LogScan`` finds, in the order of the log.

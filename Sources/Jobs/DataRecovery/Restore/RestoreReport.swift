@@ -24,8 +24,8 @@ struct RestoreReport: Encodable {
         }
 
         var text: String {
-            "The private server runs on, read-only. To use it: mysql --socket \(socket) --user \(PrivateServer.user) --skip-password\n"
-                + "To remove it: kill -9 \(processID); rm -r \(folder)"
+            "The private server runs on, read-only. To use it: mysql --socket \(ShellText.word(socket)) --user \(PrivateServer.user) --skip-password\n"
+                + "To remove it: kill -9 \(processID); rm -r \(ShellText.word(folder))"
         }
     }
 
@@ -96,7 +96,6 @@ struct RestoreReport: Encodable {
     }
 
     var resultText: String {
-        func lines(_ statements: [String]) -> String { statements.map { "  \($0)\n" }.joined() }
         let place = server.map { "at \($0)" } ?? dump.map { "in \($0)" } ?? ""
         var text = tables.map { "\($0.restoredAs) \(place) has \(Wording.count($0.rows, "row", "rows")), as they were \(moment).\n" }
             .joined()
@@ -107,7 +106,7 @@ struct RestoreReport: Encodable {
         }
         if !leftOut.isEmpty { text += "Left out, because the backup has no rows of their own: \(Wording.list(leftOut))\n" }
         if let dump, server != nil { text += "\(dump) has the same as SQL.\n" }
-        if !firstStatements.isEmpty { text += "\nIf the database is gone, first create it:\n" + lines(firstStatements) }
+        if !firstStatements.isEmpty { text += "\nIf the database is gone, first create it:\n" + PastedSQL.text(of: firstStatements) }
         // A foreign key can be added only when its parent is back.
         let absent = tables.filter { $0.exists != true }
         if !absent.isEmpty {
@@ -119,11 +118,11 @@ struct RestoreReport: Encodable {
                 isKnown
                 ? "\n\(names) \(verb) not exist. To put \(pronoun) back:\n"
                 : "\nIf \(names) \(verb) not exist, this puts \(pronoun) back:\n"
-            text += lines(absent.flatMap(\.swap) + absent.flatMap(\.afterSwap)) + absent.map(\.triggerNote).joined()
+            text += PastedSQL.text(of: absent.flatMap(\.swap) + absent.flatMap(\.afterSwap)) + absent.map(\.triggerNote).joined()
         }
         text += tables.filter { $0.exists == true }.map { "\n" + $0.mergeText }.joined()
-        if !lastStatements.isEmpty { text += "\nThen create the routines, views and events:\n" + lines(lastStatements) }
-        return text
+        if !lastStatements.isEmpty { text += "\nThen create the routines, views and events:\n" + PastedSQL.text(of: lastStatements) }
+        return TerminalText.lines(text)
     }
 }
 

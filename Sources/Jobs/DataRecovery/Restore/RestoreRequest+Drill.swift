@@ -4,13 +4,19 @@ import Job
 import MySQLClient
 
 extension RestoreRequest {
-    /// Runs a drill, and records its result in the cluster. With `--from`, there is no cluster.
+    /// Runs a drill, and records its result in the cluster. With `--from`, there is no cluster. Without a backup, this removes
+    /// the records.
+    ///
+    /// - Parameters:
+    ///   - every: the cluster raises an alert if no drill has passed for this long; nil keeps its setting.
+    ///   - compared: returns the login at the server to compare with. Its error is recorded as a failed drill.
     package func runDrill(_ log: LogSource, everySeconds every: UInt64?, compared: () throws(ToolError) -> Credentials?)
         async throws(ToolError)
     {
-        let client = log.login == nil ? log.client : nil
+        let client = log.isCluster ? log.client : nil
         guard let backup else {
             guard let client else { throw ToolError(.usage, "--forget cannot be used with --from") }
+            guard try dialogue.allows("Removes the results of all drills, and ends their alerts", needsYes: false) else { return }
             let answer = try await client.delete("/v1/drill")
             try dialogue.print(result: try answer.decoded(DrillAnswer.self)) {
                 (answer.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten its drills.\n"
@@ -18,15 +24,17 @@ extension RestoreRequest {
             return
         }
         try await client?.checkDrillReports()
-        let result: Drill.Result
+        let result: DrillJob.Result
         let answer: DrillAnswer?
         do throws(ToolError) {
             let compared = try compared()
-            let restoreLog = try await RestoreLog(log, logLevel: dialogue.logLevel, login: login)
+            let restoreLog = try await RestoreLog(log, dialogue: dialogue, login: login)
             let start = ContinuousClock.now
-            result = try await withReplay(of: restoreLog, isDrill: true) { replay async throws(ToolError) in
-                try await Drill(replay: replay, compared: compared, zone: zone, say: say).run(since: start)
+            let proved = try await withReplay(of: restoreLog, isDrill: true) { replay async throws(ToolError) in
+                try await DrillJob(replay, compared: compared, zone: zone, since: start).run(in: dialogue)
             }
+            guard let proved else { return }
+            result = proved
             // Without a time, the status shows the name, and so says that only some tables are proved.
             let backupTime = tables.isEmpty ? result.backup.microseconds.map { $0 / 1_000_000 } : nil
             let report = DrillReport(
@@ -37,6 +45,7 @@ extension RestoreRequest {
                 compared: result.comparedWith != nil, everySeconds: every)
             answer = try await client?.put("/v1/drill", report).decoded(DrillAnswer.self)
         } catch {
+            guard !dialogue.isDryRun else { throw error }
             let reason = error.message.replacing("nothing was changed: ", with: "")
             do throws(ToolError) {
                 // Every reader of the status sees the record. MySQL's errors quote values of rows, and statements with password hashes.
@@ -48,7 +57,7 @@ extension RestoreRequest {
             throw ToolError(error.code, "the drill has failed: \(reason)", hint: error.hint)
         }
         try dialogue.print(result: result) {
-            result.text + (answer.map { "The cluster: \($0.summary)\n" } ?? "With --from, no cluster records this.\n")
+            TerminalText.lines(result.text) + (answer.map { "The cluster: \($0.summary)\n" } ?? "With --from, no cluster records this.\n")
         }
     }
 }

@@ -47,22 +47,19 @@ package struct RestoreRequest {
 
     var searchesAccident: Bool { before == nil && time == nil }
 
-    package func run(_ source: LogSource, into credentials: Credentials?, spare: Credentials?) async throws(ToolError) {
-        func job(ignoresLetterCase: Bool) throws(ToolError) -> TableRestore {
-            let selection = selection(ignoresLetterCase: ignoresLetterCase)
-            let target = try credentials.map { login throws(ToolError) in try CopyTarget(login, for: selection.databases ?? []) }
-            return TableRestore(command: self, selection: selection, target: target)
-        }
-        let report: RestoreReport?
+    /// Restores the tables from the backup, or from a spare server.
+    ///
+    /// - Parameter target: the server that gets the copies; nil for none.
+    package func run(_ source: LogSource, into target: Credentials?, spare: Credentials?) async throws(ToolError) {
         if let spare {
-            let session = try SQLSession(spare)
-            report = try job(ignoresLetterCase: try session.value("SELECT @@lower_case_table_names") == "1").run(fromSpare: session)
+            let session = try MySQLSession.copying(at: spare)
+            let delivery = try TableDelivery(self, into: target, ignoresLetterCase: session.value("SELECT @@lower_case_table_names") == "1")
+            try await RestoreSpareJob(from: session, delivery).run(in: dialogue)
         } else {
-            let log = try await RestoreLog(source, logLevel: dialogue.logLevel, login: login)
-            let job = try job(ignoresLetterCase: log.ignoresLetterCase)
-            report = try await withReplay(of: log) { replay async throws(ToolError) in try await job.run(replay) }
+            let log = try await RestoreLog(source, dialogue: dialogue, login: login)
+            let delivery = try TableDelivery(self, into: target, ignoresLetterCase: log.ignoresLetterCase)
+            _ = try await withReplay(of: log) { replay async throws(ToolError) in try await RestoreJob(replay, delivery).run(in: dialogue) }
         }
-        if let report { try dialogue.print(result: report) { report.resultText } }
     }
 
     /// Opens the backup for a private server. Afterwards the server and its files are gone, unless they are kept.
@@ -81,23 +78,7 @@ package struct RestoreRequest {
         } catch { throw server.explained(error) }
     }
 
-    /// Prints what the command does, unless the output is JSON.
-    func say(_ line: String) { if !dialogue.isJSON { dialogue.write((line + "\n")) } }
-
-    /// Whether to go on after the plan. This asks the user if a server is to be changed.
-    ///
-    /// - Parameter change: a sentence without a full stop; nil if no server is changed.
-    func allows(_ change: String?, planned: RestoreReport) throws(ToolError) -> Bool {
-        if dialogue.isDryRun {
-            try dialogue.print(result: planned) { (change.map { "would do: \($0)\n" } ?? "") + "Nothing was changed.\n" }
-            return false
-        }
-        try dialogue.confirm(warning: time?.doubt)
-        guard let change else { return true }
-        return try dialogue.allows(change)
-    }
-
-    private func selection(ignoresLetterCase: Bool) -> TableSelection {
+    func selection(ignoresLetterCase: Bool) -> TableSelection {
         TableSelection(names: ignoresLetterCase ? tables.map(\.lowercased) : tables)
     }
 

@@ -9,7 +9,7 @@ protocol Backup: AnyObject {
     /// The transactions whose changes it has.
     var gtids: GTIDSet { get }
     /// Why its rows may not fit ``gtids``, with the way to a better backup; nil if they do.
-    var doubt: (reason: String, advice: String)? { get }
+    var inconsistency: (reason: String, advice: String)? { get }
     /// Whether tables without transactions fit ``gtids`` even if they were changed while it was made.
     var locksAllTables: Bool { get }
     /// Whether it has the rows as text. A FLOAT then has only six digits, and a load computes generated columns again, in UTC.

@@ -3,6 +3,7 @@ import Common
 import FoundationEssentials
 import Glibc
 import Job
+import MySQLClient
 
 /// The data directory of a clone, a snapshot, a stopped server or a prepared XtraBackup. The private server runs on a copy.
 ///
@@ -18,7 +19,7 @@ final class DataDirectory: Backup {
     let kind: String = "a data directory"
     let isSQL: Bool = false
     let gtids: GTIDSet
-    let doubt: (reason: String, advice: String)?
+    let inconsistency: (reason: String, advice: String)?
     let estimatedBytes: UInt64
     private let isClone: Bool
 
@@ -70,7 +71,7 @@ final class DataDirectory: Backup {
         gtids = noted ?? recovered
         // From 8.0.17 on, InnoDB itself stores the GTID of each transaction.
         let isExact = noted != nil || binlog != nil || session.release >= ServerVersion(8, 0, 17)
-        doubt =
+        inconsistency =
             isExact
             ? nil
             : (
@@ -105,7 +106,7 @@ final class DataDirectory: Backup {
     }
 
     /// The server would change files of the original.
-    private static func checkIsSelfContained(_ path: String, _ session: SQLSession) throws(ToolError) {
+    private static func checkIsSelfContained(_ path: String, _ session: MySQLSession) throws(ToolError) {
         let outside = try session.value(
             "SELECT file_name FROM information_schema.files WHERE file_name LIKE '/%' AND INSTR(file_name, @@datadir) <> 1 LIMIT 1")
         guard outside.isEmpty else { throw external(path, outside) }

@@ -3,6 +3,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Job
+import MySQLClient
 import Terminal
 
 /// A file of mysqldump.
@@ -40,7 +41,7 @@ final class DumpFile: Backup {
     /// A reader after the head, with its last piece.
     private var unread: (reader: DumpReader, piece: DumpReader.Piece?)?
 
-    var doubt: (reason: String, advice: String)? {
+    var inconsistency: (reason: String, advice: String)? {
         guard !head.hasPosition else { return nil }
         return (
             "it was made without --source-data, so its tables may be from different moments",
@@ -87,7 +88,7 @@ final class DumpFile: Backup {
     func load(_ databases: Set<String>?, into server: PrivateServer) throws(ToolError) {
         if unread == nil {
             guard fileBytes != nil else {
-                let options = (databases ?? []).sorted().map { "--database \($0)" }.joined(separator: " ")
+                let options = (databases ?? []).sorted().map { "--database \(ShellText.word($0))" }.joined(separator: " ")
                 throw .unusable(path, "can be read only once, and foreign keys lead to other databases", "add \(options)")
             }
             let (reader, head, piece) = try Self.open(path)
@@ -99,7 +100,7 @@ final class DumpFile: Backup {
         defer { meter?.end() }
         reader.input.meter = meter
         var load = try DumpLoad(of: path, head, into: try server.connect()) { [ignoresLetterCase] name in
-            !SQLSession.systemDatabases.contains(name) && databases?.contains(ignoresLetterCase ? name.lowercased() : name) ?? true
+            !SQLText.systemDatabases.contains(name) && databases?.contains(ignoresLetterCase ? name.lowercased() : name) ?? true
         }
         var (piece, isComplete) = (first, false)
         while let current = piece {

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Job
 import MySQLClient
@@ -9,7 +8,7 @@ import MySQLWire
 /// A table of which the dump has only some rows, or none, is dropped again. So nobody can take it for the whole table.
 struct DumpLoad {
     private let path: String
-    private let session: SQLSession
+    private let session: MySQLSession
     private let wants: (String) -> Bool
     private var database: String
     /// Whether the dump's database is the session's. A dump of one database neither creates nor names it.
@@ -21,7 +20,7 @@ struct DumpLoad {
     private var incomplete: [TableName] = []
 
     /// - Parameter wants: whether a database is loaded.
-    init(of path: String, _ head: DumpFile.Head, into session: SQLSession, wants: @escaping (String) -> Bool) throws(ToolError) {
+    init(of path: String, _ head: DumpFile.Head, into session: MySQLSession, wants: @escaping (String) -> Bool) throws(ToolError) {
         self.path = path
         self.session = session
         self.wants = wants
@@ -53,8 +52,9 @@ struct DumpLoad {
         let head = reader.head()
         guard !head.contains(/^(CHANGE|START|STOP|FLUSH) |GTID_PURGED/) else { return }
         if Self.isSetting(head) { return try execute(reader, inDatabase: false) }
-        if let named = head.firstMatch(of: /^(?:USE|(?:\/\*![0-9]+ )?(?:CREATE|DROP) DATABASE)[^`]*`((?:[^`]|``)+)`/) {
-            database = String(named.1).replacing("``", with: "`")
+        let naming = /^(?:USE|(?:\/\*![0-9]+ )?(?:CREATE|DROP) DATABASE)[^`]*`((?:[^`]|``)+)`/
+        if let named = head.firstMatch(of: naming.matchingSemantics(.unicodeScalar)) {
+            database = SQLText.name(betweenBackticks: String(named.1))
             isInDatabase = false
             guard wants(database) else { return }
             try execute(reader, inDatabase: false)

@@ -10,7 +10,7 @@ final class DumperFolder: Backup {
     private static let metadata = "metadata"
 
     let kind: String = "a folder of mydumper"
-    let doubt: (reason: String, advice: String)? = nil
+    let inconsistency: (reason: String, advice: String)? = nil
     let locksAllTables: Bool = true
     let isSQL: Bool = true
     let gtids: GTIDSet
@@ -56,7 +56,7 @@ final class DumperFolder: Backup {
 
     func load(_ databases: Set<String>?, into server: PrivateServer) throws(ToolError) {
         let present = Set(names.compactMap { $0.firstMatch(of: /^(.*)-schema-create\.sql/).map { String($0.1) } })
-        let wanted = present.subtracting(SQLSession.systemDatabases).filter { name in
+        let wanted = present.subtracting(SQLText.systemDatabases).filter { name in
             databases.map { $0.contains(name) || $0.contains(name.lowercased()) } ?? true
         }
         for database in wanted.sorted() {

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Glibc
 import MySQLClient
@@ -10,7 +9,7 @@ import MySQLClient
 struct ReplicaSnapshot {
     /// So often a snapshot is begun at most, to find one without transactions in between.
     private static let maxAttempts = 200
-    private static let waitSeconds = 60
+    private static let waitSeconds: Double = 60
 
     /// `host:port`.
     let name: String
@@ -31,9 +30,9 @@ struct ReplicaSnapshot {
     ///   - backup: the snapshot must have these transactions.
     ///   - asDumped: see ``TableShape/checksum(of:in:asDumped:)``.
     init(of credentials: Credentials, _ selection: TableSelection, after backup: GTIDSet, asDumped: Bool) throws(ToolError) {
-        var (best, spare) = (try SQLSession(credentials), try SQLSession(credentials))
+        var (best, spare) = (try MySQLSession.copying(at: credentials), try MySQLSession.copying(at: credentials))
         name = best.name
-        guard try best.value("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(backup.compactText)', \(Self.waitSeconds))") == "0" else {
+        guard try best.wait(for: backup, seconds: Self.waitSeconds) else {
             throw ToolError(
                 .failure, "\(name) does not have all transactions of the backup", hint: "name a replica that is up to date with --compare")
         }
@@ -59,7 +58,7 @@ struct ReplicaSnapshot {
         final = try Self.begun(in: best)
     }
 
-    private static func begin(in session: SQLSession) throws(ToolError) -> (least: GTIDSet, most: GTIDSet) {
+    private static func begin(in session: MySQLSession) throws(ToolError) -> (least: GTIDSet, most: GTIDSet) {
         try session.rows("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         let least = try session.gtids()
         try session.rows("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
@@ -67,7 +66,7 @@ struct ReplicaSnapshot {
     }
 
     /// The transactions that are committed or being committed. A GTID is owned first and executed later, so they are read in this order.
-    private static func begun(in session: SQLSession) throws(ToolError) -> GTIDSet {
+    private static func begun(in session: MySQLSession) throws(ToolError) -> GTIDSet {
         let row = try session.rows("SELECT @@GLOBAL.gtid_owned, @@GLOBAL.gtid_executed").first ?? []
         do {
             return try GTIDSet(parsing: row.map { $0.replacing(/#[0-9]+/, with: "") }.filter { !$0.isEmpty }.joined(separator: ","))

@@ -7,7 +7,7 @@ struct AccidentSearch: LogVisitor {
     private let selection: TableSelection
     private let ignoresLetterCase: Bool
     /// The last accident of each selected name, with its place in the log.
-    private var last: [TableName: (place: Int, removal: LogSurvey.Removal)] = [:]
+    private var last: [TableName: (place: Int, removal: LogAnalysis.Removal)] = [:]
     /// What is dropped now. `DROP TABLE IF EXISTS` is logged also if there is no such table.
     private var gone: Set<TableName> = []
     private var count = 0
@@ -20,13 +20,13 @@ struct AccidentSearch: LogVisitor {
     }
 
     /// With one selected table or database that it names.
-    var accident: LogSurvey.Removal? { last.values.min { $0.place < $1.place }?.removal }
+    var accident: LogAnalysis.Removal? { last.values.min { $0.place < $1.place }?.removal }
 
     func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {}
 
     mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
         guard let statement = TableStatement(query, isMariaDB: false) else { return }
-        take(statement.effects, of: ScannedStatement(gtid: gtid, microseconds: microseconds, text: query.excerpt))
+        take(statement.effects, of: ScannedStatement(query, of: gtid, at: microseconds))
     }
 
     mutating func take(_ effects: [TableStatement.Effect], of statement: ScannedStatement) {
@@ -57,7 +57,7 @@ struct AccidentSearch: LogVisitor {
             guard !isMinor || !isOfTool && last[selected]?.removal.tables != [selected] else { continue }
             // The table was gone before its database was dropped.
             guard name == selected || isMinor || !gone.contains(selected) else { continue }
-            last[selected] = (count, LogSurvey.Removal(statement: statement, tables: [name]))
+            last[selected] = (count, LogAnalysis.Removal(statement: statement, tables: [name]))
         }
     }
 

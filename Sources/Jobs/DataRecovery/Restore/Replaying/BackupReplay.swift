@@ -45,7 +45,9 @@ struct BackupReplay {
                 (isLater ? "it may be newer than the log's end" : "a replica has committed them, as it can while mysqldump runs there")
                     + "; if they have changed no data, add --accept-errant \(unknown.compactText)")
         }
-        if let doubt = backup.doubt, !choices.trustsBackup { throw .unusable(path, "may not fit its GTIDs: \(doubt.reason)", doubt.advice) }
+        if let inconsistency = backup.inconsistency, !choices.trustsBackup {
+            throw .unusable(path, "may not fit its GTIDs: \(inconsistency.reason)", inconsistency.advice)
+        }
     }
 
     /// Refuses a cut to which the log does not lead from the backup.
@@ -64,12 +66,12 @@ struct BackupReplay {
     }
 
     /// Reads the log from the backup to the cut, and refuses what cannot be replayed exactly.
-    func survey(to cut: RestoreLog.Cut) throws(ToolError) -> LogSurvey {
+    func analysis(to cut: RestoreLog.Cut) throws(ToolError) -> LogAnalysis {
         try check(cut)
-        var empty = LogSurvey(ignoresLetterCase: log.ignoresLetterCase)
+        var empty = LogAnalysis(ignoresLetterCase: log.ignoresLetterCase)
         empty.concerns = selection.contains
-        let survey = try log.scan(after: gtids, to: cut, with: empty)
-        if let statement = survey.systemZoneStatement, !server.program.hasPrimaryZone {
+        let analysis = try log.scan(after: gtids, to: cut, with: empty)
+        if let statement = analysis.systemZoneStatement, !server.program.hasPrimaryZone {
             throw ToolError(
                 .failure,
                 "nothing was changed: \(statement.gtid) depends on the time zone of the primary's machine"
@@ -77,41 +79,41 @@ struct BackupReplay {
                 hint: "name that zone with --server-time-zone, for example Europe/Berlin")
         }
         // A data directory has its prepared transactions.
-        if !server.isRunning, let statement = survey.earlierXA.values.first {
+        if !server.isRunning, let statement = analysis.earlierXA.values.first {
             throw .unusable(path, "lacks the rows of \(statement.gtid), \(statement.text)", ApplierFailure.earlierXAHint)
         }
-        return survey
+        return analysis
     }
 
     /// The databases that are known to be needed before the backup is loaded; nil for all.
-    func databases(for survey: LogSurvey) -> Set<String>? {
+    func databases(for analysis: LogAnalysis) -> Set<String>? {
         // The triggers and functions of a statement may change any database.
-        guard let selected = selection.databases, survey.rowStatements.isEmpty else { return nil }
+        guard let selected = selection.databases, analysis.rowStatements.isEmpty else { return nil }
         let named = selected.union(choices.databases)
-        return named.union(survey.linked(to: named).keys)
+        return named.union(analysis.linked(to: named).keys)
     }
 
     /// Loads the backup, and prepares the server for the replay.
     ///
     /// - Parameter collations: the default collations of production's databases, if they are known.
-    func load(for survey: LogSurvey, collations: [String: String] = [:]) throws(ToolError) -> LoadedBackup {
+    func load(for analysis: LogAnalysis, collations: [String: String] = [:]) throws(ToolError) -> LoadedBackup {
         if !server.isRunning {
             // A dump may lack routines, triggers and events. Without them, row events give the same rows.
             let name = server.program.release >= ServerVersion(8, 0, 26) ? "replica" : "slave"
             try server.initialize(forBytes: backup.estimatedBytes)
-            if survey.rowStatements.isEmpty { server.options.append("--\(name)-skip-errors=1305,1360,1539") }
+            if analysis.rowStatements.isEmpty { server.options.append("--\(name)-skip-errors=1305,1360,1539") }
             try server.start(forBytes: backup.estimatedBytes)
         }
         let session = try server.connect()
-        try session.addTimeZones(survey.timeZones)
-        var databases = databases(for: survey)
+        try session.addTimeZones(analysis.timeZones)
+        var databases = databases(for: analysis)
         try backup.load(databases, into: server)
         while let loaded = databases {
             let linked = try ServerForeignKey.all(in: session).flatMap { key in
                 let ends: Set = [key.child.database, key.parent.database]
                 return ends.isDisjoint(with: loaded) ? [] : ends
             }
-            let added = Set(linked).union(survey.linked(to: loaded.union(linked)).keys).subtracting(loaded)
+            let added = Set(linked).union(analysis.linked(to: loaded.union(linked)).keys).subtracting(loaded)
             guard !added.isEmpty else { break }
             try backup.load(added, into: server)
             databases = loaded.union(added)
@@ -119,10 +121,10 @@ struct BackupReplay {
         if let database = backup.undefinedDatabase, let collation = collations[database], try session.databases().contains(database) {
             try session.rows("ALTER DATABASE \(SQLText.identifier(database)) COLLATE \(SQLText.identifier(collation))")
         }
-        if backup.isSQL, !survey.rowStatements.isEmpty { try session.addDefiners() }
+        if backup.isSQL, !analysis.rowStatements.isEmpty { try session.addDefiners() }
         let present = try session.databases()
-        let all = databases ?? present.union(survey.changedDatabases).subtracting(SQLSession.systemDatabases)
-        let loaded = try LoadedBackup(self, databases: all, survey, session)
+        let all = databases ?? present.union(analysis.changedDatabases).subtracting(SQLText.systemDatabases)
+        let loaded = try LoadedBackup(self, databases: all, analysis, session)
         try session.rows(session.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER")
         try session.rows("SET GLOBAL gtid_purged = '\(gtids.compactText)'")
         return loaded

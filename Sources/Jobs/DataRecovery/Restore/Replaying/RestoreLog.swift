@@ -1,6 +1,6 @@
 import ClusterAPI
 import Common
-import Glibc
+import Job
 import MySQLClient
 import Terminal
 
@@ -14,19 +14,19 @@ struct RestoreLog {
         /// The first transaction after it; nil at the end of the log.
         let next: GTID?
         /// That transaction, if the command has found it as the accident.
-        var accident: LogSurvey.Removal?
+        var accident: LogAnalysis.Removal?
     }
 
     private let source: LogSource
     private let nodes: PitrNodes
     private let status: StatusAnswer
-    private let logLevel: LogLevel
+    private let dialogue: Dialogue
     /// What the log had at the beginning of the command.
     let facts: PitrNodes.Log
 
-    init(_ source: LogSource, logLevel: LogLevel, login: () throws(ToolError) -> LogSource.Login) async throws(ToolError) {
+    init(_ source: LogSource, dialogue: Dialogue, login: () throws(ToolError) -> LogSource.Login) async throws(ToolError) {
         self.source = source
-        self.logLevel = logLevel
+        self.dialogue = dialogue
         status = try await source.client.get("/v1/status").decoded()
         let login = try source.login(or: login)
         nodes = PitrNodes(ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: login.user, password: login.password)
@@ -52,7 +52,8 @@ struct RestoreLog {
         let answer: LocateAnswer
         do throws(ToolError) { answer = try await source.client.locate(target, after: after).decoded() } catch {
             guard error.apiCode == "archive_unreadable" else { throw error }
-            throw ToolError(.damaged, error.message, hint: "see kingbus-ctl archive verify; a newer backup needs less of the log")
+            let hint = "see kingbus-ctl archive verify; a newer backup needs less of the log"
+            throw ToolError(.damaged, error.message, hint: source.isCluster ? hint : nil)
         }
         return Cut(
             answer: answer, goal: try status.set(answer.gtidSetBefore), next: answer.transaction.flatMap { try? GTID(parsing: $0.gtid) })
@@ -94,19 +95,17 @@ struct RestoreLog {
 
     /// Asks the nodes again for a while if none answers. A restart of a node must not cost a load of hours.
     private func retrying<Value>(_ ask: () throws(ToolError) -> Value) throws(ToolError) -> Value {
-        let deadline = ContinuousClock.now + PitrWatch.giveUpTime
+        let deadline = Deadline(after: PitrWatch.giveUpTime, pollingEvery: .seconds(1))
         while true {
             do throws(ToolError) { return try ask() } catch {
-                guard error.code == .unreachable || error.code == .timedOut, .now < deadline else { throw error }
-                sleep(1)
+                guard error.isTemporary, deadline.pauseThread() else { throw error }
             }
         }
     }
 
     /// Brings the private server exactly to a cut.
-    func replay(on session: SQLSession, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) {
-        let server: RestoredServer
-        do { server = try RestoredServer(of: session.connection) } catch { throw session.failure(error) }
+    func replay(on session: MySQLSession, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) {
+        let server = try session.read(RestoredServer.init(of:))
         func planning(before: GTID?) -> PitrPlan {
             PitrPlan(
                 server: server, before: before, goal: cut.goal, workers: workers, filter: loaded.filter, filteredOut: loaded.filteredOut)
@@ -116,9 +115,9 @@ struct RestoreLog {
         // At the end of the log, the primary's next transaction ends the dump, whenever it comes.
         let last = cut.answer.previous.flatMap { try? GTID(parsing: $0.gtid) }
         let plan = planning(before: cut.next ?? last.flatMap { GTID(tsid: $0.tsid, number: $0.number + 1) })
-        do { _ = try await PitrRun(plan: plan, mysql: session.connection, nodes: nodes, logLevel: logLevel).run(from: node) } catch {
+        do { _ = try await PitrRun(plan: plan, mysql: session, nodes: nodes, dialogue: dialogue).run(from: node) } catch {
             throw ToolError(
-                error.code, error.message.replacing(session.connection.endpoint, with: PrivateServer.name),
+                error.code, file: error.file, error.reason.replacing(session.endpoint, with: PrivateServer.name),
                 hint: error.code == .failure
                     ? "nothing was changed; if a row or a table is missing or exists, the backup does not fit its GTIDs: use another one"
                     : "nothing was changed; run the command again")

@@ -17,13 +17,15 @@ package struct TableSelection: Hashable {
     }
 
     /// Whether a name is outside of MySQL's own databases.
-    package static func isRestorable(_ name: TableName) -> Bool { !SQLSession.systemDatabases.contains(name.database) }
+    package static func isRestorable(_ name: TableName) -> Bool { !SQLText.systemDatabases.contains(name.database) }
 
     /// Reads `shop.coupons`, `shop.*` or ``` `my.shop`.`a b` ```; nil for other text.
     package static func name(parsing text: String) -> TableName? {
-        guard let match = text.wholeMatch(of: /(`(?:[^`]|``)+`|[^.`*]+)\.(`(?:[^`]|``)+`|[^.`*]+|\*)/) else { return nil }
+        guard let match = text.wholeMatch(of: /(`(?:[^`]|``)+`|[^.`*]+)\.(`(?:[^`]|``)+`|[^.`*]+|\*)/.matchingSemantics(.unicodeScalar))
+        else { return nil }
         func plain(_ part: Substring) -> String {
-            part.hasPrefix("`") ? String(part.dropFirst().dropLast()).replacing("``", with: "`") : part == "*" ? "" : String(part)
+            guard part.utf8.first == UInt8(ascii: "`") else { return part == "*" ? "" : String(part) }
+            return SQLText.name(betweenBackticks: String(decoding: part.utf8.dropFirst().dropLast(), as: UTF8.self))
         }
         return TableName(database: plain(match.1), table: plain(match.2))
     }

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Glibc
 import MySQLClient
@@ -10,6 +9,8 @@ import MySQLWire
 final class PrivateServer {
     static let user: String = "kingbus_restore"
     static let name: String = "the private server"
+    /// The address in its URL. No real server has this host, and connections use the socket.
+    static let endpoint: String = "private-server.invalid:3306"
     /// The longest path of a Unix socket, in bytes.
     private static let maxSocketBytes = 107
 
@@ -68,7 +69,7 @@ final class PrivateServer {
                 "--wait-timeout=31536000",
             ] + passwordRules.map { "--loose-validate-password.\($0)=0" })
         while true {
-            if let connection = try? connection() { return try addAccount(try SQLSession(connection, name: Self.name)) }
+            if let connection = try? connection() { return try addAccount(try .copying(over: connection)) }
             guard running?.process.exitCode == nil else { throw ended("did not start") }
             usleep(50_000)
         }
@@ -81,7 +82,7 @@ final class PrivateServer {
         end()
     }
 
-    func connect() throws(ToolError) -> SQLSession { try SQLSession(try connection(), name: Self.name) }
+    func connect() throws(ToolError) -> MySQLSession { try .copying(over: try connection()) }
 
     /// Lets it run on after the command, with its folder.
     ///
@@ -100,7 +101,7 @@ final class PrivateServer {
                 .failure, "the disk of \(folder.path) is full, so the command has ended \(Self.name)",
                 hint: "name a folder with space for the loaded data and the log with --temp-dir")
         }
-        return error.message.hasPrefix(Self.name) && error.code == .unreachable ? ended("has ended") : error
+        return error.file == Self.name && error.code == .unreachable ? ended("has ended") : error
     }
 
     private func run(_ arguments: [String]) throws(ToolError) {
@@ -134,18 +135,18 @@ final class PrivateServer {
     }
 
     private func connection() throws(ToolError) -> MySQLConnection {
-        guard let url = try? MySQLURL(parsing: "mysql://\(Self.user)@private-server?ssl-mode=disabled") else {
+        guard let url = try? MySQLURL(parsing: "mysql://\(Self.user)@\(Self.endpoint)?ssl-mode=disabled") else {
             throw ToolError(.failure, "\(Self.name) has no URL")
         }
-        var options = SQLSession.options
+        var options = SessionProfile.copying.options
         options.socketPath = socketPath
         do { return try MySQLConnection(to: url, password: nil, options: options) } catch {
-            throw ToolError(.unreachable, "\(Self.name): \(error.reason)")
+            throw ToolError(.unreachable, file: Self.name, error.reason)
         }
     }
 
     /// The applier needs the grant tables, even for the statements about accounts that it leaves out.
-    private func addAccount(_ session: SQLSession) throws(ToolError) {
+    private func addAccount(_ session: MySQLSession) throws(ToolError) {
         let account = "\(Self.user)@localhost"
         for statement in [
             "SET sql_log_bin = 0", "FLUSH PRIVILEGES", "DROP USER IF EXISTS \(account)", "CREATE USER \(account)",

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Job
 import MySQLClient
@@ -28,7 +27,7 @@ struct CopyTarget {
     /// - Parameter databases: those whose tables are restored.
     init(_ credentials: Credentials, for databases: Set<String>) throws(ToolError) {
         self.credentials = credentials
-        let session = try SQLSession(credentials)
+        let session = try MySQLSession.copying(at: credentials)
         name = session.name
         serverUUID = try session.value("SELECT @@GLOBAL.server_uuid")
         try Self.checkIsWritable(session)
@@ -54,14 +53,14 @@ struct CopyTarget {
 
     /// Copies the tables of one database.
     ///
-    /// - Parameter say: reports why the command waits.
+    /// - Parameter report: reports why the command waits.
     /// - Returns: the copies, in the order of `shapes`.
     func copy(
-        _ shapes: [TableShape], of original: String, from source: SQLSession, say: (String) -> Void
+        _ shapes: [TableShape], of original: String, from source: MySQLSession, report: (String) -> Void
     ) throws(ToolError) -> [TableCopy] {
         var checksums: [TableShape.Checksum] = []
         for shape in shapes { checksums.append(try shape.checksum(of: shape.name, in: source)) }
-        let session = try lockedSession(say: say)
+        let session = try lockedSession(report: report)
         let (database, done) = try place(for: shapes, checksums, of: original, in: session)
         let collation = try source.value(
             "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = \(SQLText.quoted(original))")
@@ -89,14 +88,14 @@ struct CopyTarget {
         return zip(shapes, checksums).map { TableCopy($0, as: TableName(database: database, table: $0.name.table), rows: $1.rows) }
     }
 
-    private static func checkIsWritable(_ session: SQLSession) throws(ToolError) {
+    private static func checkIsWritable(_ session: MySQLSession) throws(ToolError) {
         guard try session.value("SELECT @@GLOBAL.read_only") != "0" else { return }
         throw ToolError(.failure, "nothing was changed: \(session.name) is read-only", hint: "name the primary with --into")
     }
 
     /// Only one command at a time works on a server, so each can remove the working tables that it finds.
-    private func lockedSession(say: (String) -> Void) throws(ToolError) -> SQLSession {
-        let session = try SQLSession(credentials)
+    private func lockedSession(report: (String) -> Void) throws(ToolError) -> MySQLSession {
+        let session = try MySQLSession.copying(at: credentials)
         try Self.checkIsWritable(session)
         // The lock of a command whose machine has died ends with this time.
         try session.rows("SET wait_timeout = 600")
@@ -104,11 +103,11 @@ struct CopyTarget {
         for setting in ["sql_generate_invisible_primary_key", "sql_require_primary_key"] {
             _ = try session.refusal(of: "SET \(setting) = 0")
         }
-        var hasSaid = false
+        var isReported = false
         while try session.value("SELECT GET_LOCK('\(Self.lockName)', 5)") != "1" {
             let holder = try session.value("SELECT IS_USED_LOCK('\(Self.lockName)')")
-            if !hasSaid { say("Waiting for another restore at \(name), in its connection \(holder) …") }
-            hasSaid = true
+            if !isReported { report("Waiting for another restore at \(name), in its connection \(holder) …") }
+            isReported = true
         }
         return session
     }
@@ -117,7 +116,7 @@ struct CopyTarget {
     ///
     /// - Returns: also the tables of which it has equal copies already.
     private func place(
-        for shapes: [TableShape], _ checksums: [TableShape.Checksum], of original: String, in session: SQLSession
+        for shapes: [TableShape], _ checksums: [TableShape.Checksum], of original: String, in session: MySQLSession
     ) throws(ToolError) -> (database: String, done: Set<TableName>) {
         var attempt = 0
         search: while true {
@@ -135,7 +134,7 @@ struct CopyTarget {
         }
     }
 
-    private func fill(_ table: TableName, like shape: TableShape, from source: SQLSession, in session: SQLSession) throws(ToolError) {
+    private func fill(_ table: TableName, like shape: TableShape, from source: MySQLSession, in session: MySQLSession) throws(ToolError) {
         let maxBytes = (Int(try session.value("SELECT @@max_allowed_packet")) ?? .max) - 1024
         func execute(_ statement: RawSpan) throws(ToolError) {
             guard statement.byteCount <= maxBytes else {
@@ -152,23 +151,11 @@ struct CopyTarget {
         for statement in shape.recomputing(table) { try session.rows(statement) }
     }
 
-    private func dropUnfinished(in database: String, _ session: SQLSession) throws(ToolError) {
+    private func dropUnfinished(in database: String, _ session: MySQLSession) throws(ToolError) {
         let tables = try session.rows("SELECT table_name FROM information_schema.tables WHERE table_schema = \(SQLText.quoted(database))")
         for table in tables.compactMap(\.first) where table.hasPrefix(Self.workingPrefix) {
             try session.rows("DROP TABLE \(TableName(database: database, table: table).quoted)")
         }
-    }
-}
-
-extension SQLSession {
-    /// Whether a table or a view has this name.
-    ///
-    /// - Throws: also if the user may not know that.
-    func has(_ table: TableName) throws(ToolError) -> Bool {
-        guard let error = try refusal(of: "SELECT 1 FROM \(table.quoted) LIMIT 0") else { return true }
-        // No such database or table.
-        guard [1049, 1146].contains(error.code.rawValue) else { throw ToolError(.notPermitted, "\(name): \(error.message)") }
-        return false
     }
 }
 

@@ -39,7 +39,7 @@ struct NextSteps: Encodable {
     ///   - partitions: those that the accident has emptied or dropped. Only their rows are missing.
     ///   - production: nil if it cannot be asked.
     init(
-        for copy: TableCopy, removedKeys: [String], partitions: String?, source: SQLSession, production: SQLSession?
+        for copy: TableCopy, removedKeys: [String], partitions: [String], source: MySQLSession, production: MySQLSession?
     ) throws(ToolError) {
         let original = copy.shape.name
         (table, restoredAs, rows) = (original.plain, copy.name.plain, copy.rows)
@@ -59,16 +59,16 @@ struct NextSteps: Encodable {
         }
         try planMerge(of: copy, partitions: partitions, in: production)
         presentRows = UInt64(try production.value("SELECT COUNT(*) FROM \(original.quoted)"))
-        isOfPartitions = partitions != nil
+        isOfPartitions = !partitions.isEmpty
         // Triggers and foreign keys stay with a table that is renamed, and their names cannot be used twice.
         let isTied = try ServerForeignKey.all(in: production).contains { $0.child == original || $0.parent == original }
-        guard partitions == nil, !isTied, try StoredObjects(in: production).triggers(of: original).isEmpty else { return }
+        guard partitions.isEmpty, !isTied, try StoredObjects(in: production).triggers(of: original).isEmpty else { return }
         let replaced = TableName(database: original.database, table: original.table.prefix(55) + "_replaced")
         swap = ["RENAME TABLE \(original.quoted) TO \(replaced.quoted), \(copy.name.quoted) TO \(original.quoted);"]
         afterSwap = completing
     }
 
-    private mutating func planMerge(of copy: TableCopy, partitions: String?, in production: SQLSession) throws(ToolError) {
+    private mutating func planMerge(of copy: TableCopy, partitions: [String], in production: MySQLSession) throws(ToolError) {
         let original = copy.shape.name
         let present = Set(try TableShape(of: original, in: production).columns.map(\.name))
         let columns = copy.shape.columns.filter { present.contains($0.name) }
@@ -78,7 +78,8 @@ struct NextSteps: Encodable {
             let equal = key.map(SQLText.identifier).map { "p.\($0) = r.\($0)" }.joined(separator: " AND ")
             return "EXISTS (SELECT 1 FROM \(original.quoted) p WHERE \(equal))"
         }
-        let from = "FROM \(copy.name.quoted)\(partitions.map { " PARTITION (\($0))" } ?? "") r"
+        let names = partitions.map(SQLText.identifier).joined(separator: ", ")
+        let from = "FROM \(copy.name.quoted)\(names.isEmpty ? "" : " PARTITION (\(names))") r"
         let list = columns.map(\.quoted).joined(separator: ", ")
         let free = taken.isEmpty ? "" : " WHERE " + taken.map { "NOT \($0)" }.joined(separator: " AND ")
         merge = ["INSERT INTO \(original.quoted) (\(list)) SELECT \(list) \(from)\(free);"]
@@ -89,28 +90,23 @@ struct NextSteps: Encodable {
         collisions = collidingRows == 0 ? nil : "SELECT r.* \(colliding);"
     }
 
-    /// The partitions of `ALTER TABLE … DROP PARTITION a, b`; nil for another statement.
-    static func partitions(in statement: String) -> String? {
-        let list = statement.firstMatch(of: /(?i)\b(?:DROP|TRUNCATE)\s+PARTITION\s+((?:`[^`]+`|\w+)(?:\s*,\s*(?:`[^`]+`|\w+))*)\s*$/)
-        return list.flatMap { $0.1.uppercased() == "ALL" ? nil : String($0.1) }
-    }
-
     /// A line for a table that is put back; empty if it has no triggers.
     var triggerNote: String { hasTriggers ? "Stop the writers of \(table) meanwhile: its triggers exist only after the RENAME.\n" : "" }
 
     /// What to do if the table exists.
     var mergeText: String {
-        func lines(_ statements: [String]) -> String { statements.map { "  \($0)\n" }.joined() }
         var text = "\(table) exists, and has \(Wording.count(presentRows ?? 0, "row", "rows"))"
         if let collidingRows, collidingRows > 0 {
             text += "; \(Wording.count(collidingRows, "restored row has", "restored rows have")) the key of one of them"
         }
         text += ".\n"
-        if !merge.isEmpty { text += "To add the restored rows\(collisions == nil ? "" : " whose keys are free"):\n" + lines(merge) }
-        if let collisions { text += "To see the others:\n" + lines([collisions]) }
+        if !merge.isEmpty {
+            text += "To add the restored rows\(collisions == nil ? "" : " whose keys are free"):\n" + PastedSQL.text(of: merge)
+        }
+        if let collisions { text += "To see the others:\n" + PastedSQL.text(of: [collisions]) }
         if collisions != nil { text += "If both rows are right, give one of them a new key, and merge again.\n" }
         if !swap.isEmpty {
-            text += "Or, to swap the tables, which sets the present rows aside:\n" + lines(swap + afterSwap) + triggerNote
+            text += "Or, to swap the tables, which sets the present rows aside:\n" + PastedSQL.text(of: swap + afterSwap) + triggerNote
         } else if !isOfPartitions {
             text += "The tables cannot be swapped, because triggers and foreign keys would stay with the present one.\n"
         }

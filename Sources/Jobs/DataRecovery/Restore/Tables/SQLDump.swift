@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import MySQLClient
 import Terminal
@@ -8,7 +7,7 @@ enum SQLDump {
     /// Writes a file that gets its name when it is complete.
     ///
     /// - Parameter moment: when the tables were as they are, for the first line.
-    static func write(_ shapes: [TableShape], from source: SQLSession, to path: String, moment: String) throws(ToolError) -> [TableCopy] {
+    static func write(_ shapes: [TableShape], from source: MySQLSession, to path: String, moment: String) throws(ToolError) -> [TableCopy] {
         var file = try OutputFile(path: path, mode: 0o600)
         func write(_ statement: RawSpan) throws(ToolError) {
             let end = Array(";\n".utf8)
@@ -19,7 +18,7 @@ enum SQLDump {
             let bytes = Array(text.utf8)
             try write(bytes.span.bytes)
         }
-        try write(text: "-- Tables as they were \(moment).\n\(SQLSession.settings)")
+        try write(text: "-- Tables as they were \(moment).\n\(SessionProfile.valueSettings)")
         var copies: [TableCopy] = []
         for shape in shapes {
             let copy = TableName(database: CopyTarget.database(for: shape.name.database), table: shape.name.table)

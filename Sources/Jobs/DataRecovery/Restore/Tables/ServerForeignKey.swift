@@ -1,5 +1,5 @@
-import ClusterAPI
 import Common
+import MySQLClient
 
 /// A foreign key of a server.
 struct ServerForeignKey: Hashable {
@@ -12,7 +12,7 @@ struct ServerForeignKey: Hashable {
     var clause: String?
 
     /// All keys that the session may see.
-    static func all(in session: SQLSession) throws(ToolError) -> [ServerForeignKey] {
+    static func all(in session: MySQLSession) throws(ToolError) -> [ServerForeignKey] {
         try session.rows(
             "SELECT constraint_name, constraint_schema, table_name, unique_constraint_schema, referenced_table_name, update_rule, delete_rule"
                 + " FROM information_schema.referential_constraints"

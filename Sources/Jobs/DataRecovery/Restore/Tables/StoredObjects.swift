@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import MySQLClient
 import MySQLWire
@@ -8,9 +7,9 @@ struct StoredObjects {
     /// The value of a view that stands for one that could not be loaded.
     static let missingView: String = "kingbus: not loaded"
 
-    private let session: SQLSession
+    private let session: MySQLSession
 
-    init(in session: SQLSession) { self.session = session }
+    init(in session: MySQLSession) { self.session = session }
 
     /// The names of a table's triggers, in the order in which they run.
     func triggers(of table: TableName) throws(ToolError) -> [String] {
@@ -44,7 +43,7 @@ struct StoredObjects {
     func creating(_ kind: String, _ name: String, in database: String) throws(ToolError) -> [String] {
         // Other character sets are converted, and not shown as stored.
         try session.rows("SET character_set_results = utf8mb4")
-        let answer = try session.result("SHOW CREATE \(kind) \(TableName(database: database, table: name).quoted)")
+        let answer = try session.query("SHOW CREATE \(kind) \(TableName(database: database, table: name).quoted)")
         try session.rows("SET character_set_results = binary")
         let titles = ["SQL Original Statement", "Create Procedure", "Create Function", "Create View", "Create Event"]
         guard let text = titles.lazy.compactMap({ answer.text(row: 0, column: $0) }).first else { return [] }
@@ -57,7 +56,7 @@ struct StoredObjects {
         let setting = settings.isEmpty ? [] : ["SET \(settings.joined(separator: ", "));"]
         let isOfReplica = kind == "EVENT" && text.contains(/DISABLE ON (SLAVE|REPLICA)/)
         let enabling = "-- A replica does not know whether this event ran. If it did: ALTER EVENT \(SQLText.identifier(name)) ENABLE;"
-        return ["USE \(SQLText.identifier(database));"] + setting
+        return [PastedSQL.characterSet, "USE \(SQLText.identifier(database));"] + setting
             + (text.contains(";") ? ["DELIMITER ;;", text + ";;", "DELIMITER ;"] : [text + ";"])
             + (isOfReplica ? [enabling] : [])
     }

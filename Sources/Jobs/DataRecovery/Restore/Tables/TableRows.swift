@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import MySQLClient
 import MySQLWire
@@ -15,7 +14,7 @@ extension TableShape {
     ///   - take: gets each statement, without a semicolon. After its error, the session is closed.
     /// - Returns: the number of rows.
     func copyRows(
-        from session: SQLSession, as copy: TableName, maxBytes: Int = .max, take: (RawSpan) throws(ToolError) -> Void
+        from session: MySQLSession, as copy: TableName, maxBytes: Int = .max, take: (RawSpan) throws(ToolError) -> Void
     ) throws(ToolError) -> UInt64 {
         let select = Array("SELECT \(columns.isEmpty ? "0" : columns.map(\.copied).joined(separator: ", ")) FROM \(name.quoted)".utf8)
         let insert = "INSERT INTO \(copy.quoted) (\(columnList)) VALUES "
@@ -47,7 +46,7 @@ extension TableShape {
                 guard case .refused(let error) = answer else { return }
                 failure = failure ?? ToolError(.failure, "\(session.name) cannot read \(name.plain): \(error.message)")
             }
-        } catch { throw failure ?? session.failure(error) }
+        } catch { throw failure ?? session.error(for: error) }
         if let failure { throw failure }
         if statement.count > 0 { try take(statement.bytes) }
         return count

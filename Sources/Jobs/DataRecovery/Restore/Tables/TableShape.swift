@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Job
 import MySQLClient
@@ -66,16 +65,17 @@ struct TableShape {
     /// `SHOW CREATE TABLE` after the table's name, without foreign keys.
     private let body: [UInt8]
 
-    init(of name: TableName, in session: SQLSession) throws(ToolError) {
+    init(of name: TableName, in session: MySQLSession) throws(ToolError) {
         self.name = name
         let all = try session.rows("SHOW COLUMNS FROM \(name.quoted)")
         columns = all.filter { !$0[5].contains(/(VIRTUAL|STORED) GENERATED/) }.map { Column(name: $0[0], type: $0[1]) }
         // A default value may have bytes that are not UTF-8.
-        let text = try session.result("SHOW CREATE TABLE \(name.quoted)").rows.first?.last.flatMap(\.self) ?? []
+        let text = try session.query("SHOW CREATE TABLE \(name.quoted)").rows.first?.last.flatMap(\.self) ?? []
         let header = "CREATE TABLE \(SQLText.identifier(name.table))".utf8.count
         var (lines, keys) = ([[UInt8]](), [String]())
         for line in text.dropFirst(header).split(separator: UInt8(ascii: "\n")) {
-            let key = String(decoding: line, as: UTF8.self).wholeMatch(of: /\s\s(CONSTRAINT `(?:[^`]|``)*` FOREIGN KEY .*?),?/)
+            let clause = /\s\s(CONSTRAINT `(?:[^`]|``)*` FOREIGN KEY .*?),?/
+            let key = String(decoding: line, as: UTF8.self).wholeMatch(of: clause.matchingSemantics(.unicodeScalar))
             if let key { keys.append(String(key.1)) } else { lines.append(Array(line)) }
         }
         if let end = lines.firstIndex(where: { $0.first == UInt8(ascii: ")") }), end > 0, lines[end - 1].last == UInt8(ascii: ",") {
@@ -93,7 +93,7 @@ struct TableShape {
     var shortFloats: [String] { columns.filter(\.isShortFloat).map { "\(name.plain).\($0.name)" } }
 
     /// Its JSON columns with a value that differs from the value of its text, each with the table's name.
-    func inexactJSONColumns(in session: SQLSession) throws(ToolError) -> [String] {
+    func inexactJSONColumns(in session: MySQLSession) throws(ToolError) -> [String] {
         var found: [String] = []
         for column in columns where column.kind == .json {
             let rows = try session.rows("SELECT 1 FROM \(name.quoted) WHERE \(column.quoted) <> \(column.compared) LIMIT 1")
@@ -114,7 +114,7 @@ struct TableShape {
     /// - Parameters:
     ///   - table: this table or a copy.
     ///   - asDumped: whether a FLOAT counts only with the digits that a dump has.
-    func checksum(of table: TableName, in session: SQLSession, asDumped: Bool = false) throws(ToolError) -> Checksum {
+    func checksum(of table: TableName, in session: MySQLSession, asDumped: Bool = false) throws(ToolError) -> Checksum {
         let values = columns.map { "IFNULL(CRC32(\(asDumped && $0.isShortFloat ? $0.quoted : $0.compared)), '')" }.joined(separator: ", ")
         let row = try session.rows("SELECT COUNT(*), IFNULL(SUM(CRC32(CONCAT_WS(',', 0, \(values)))), 0) FROM \(table.quoted)").first
         guard let row, let count = UInt64(row[0]) else { throw ToolError(.failure, "\(session.name) has not counted \(table.plain)") }
@@ -129,7 +129,7 @@ struct TableShape {
     }
 
     /// The same for those of some tables that need it; nothing if the server is in UTC.
-    static func recomputing(_ tables: [TableName], in session: SQLSession) throws(ToolError) -> [String] {
+    static func recomputing(_ tables: [TableName], in session: MySQLSession) throws(ToolError) -> [String] {
         guard try session.value("SELECT @@system_time_zone") != "UTC" else { return [] }
         var statements = ["SET foreign_key_checks = 0"]
         for table in tables { statements += try TableShape(of: table, in: session).recomputing(table) }
@@ -137,7 +137,7 @@ struct TableShape {
     }
 
     /// The columns of each unique key, the primary key first. Keys with an expression or a prefix are left out.
-    static func uniqueKeys(of table: TableName, in session: SQLSession) throws(ToolError) -> [[String]] {
+    static func uniqueKeys(of table: TableName, in session: MySQLSession) throws(ToolError) -> [[String]] {
         let parts = try session.rows("SHOW INDEX FROM \(table.quoted)").filter { $0[1] == "0" }
         var names: [String] = []
         for part in parts where !names.contains(part[2]) { names.append(part[2]) }

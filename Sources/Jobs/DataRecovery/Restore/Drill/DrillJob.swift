@@ -6,7 +6,7 @@ import MySQLClient
 import MySQLWire
 
 /// Proves a backup: it restores it, rolls it forward to now, and compares its tables with those of a running server.
-struct Drill {
+struct DrillJob: PlannedJob {
     /// The result, as `--output json` prints it.
     struct Result: Encodable {
         var backup: BackupReport
@@ -48,30 +48,43 @@ struct Drill {
     /// The server of `--compare`.
     let compared: Credentials?
     let zone: Zone
-    let say: (String) -> Void
+    private let backup: BackupReport
+    private let start: ContinuousClock.Instant
 
     /// - Parameter start: when the command began to open the backup.
+    /// - Throws: if the log does not lead from the backup to its end.
+    init(_ replay: BackupReplay, compared: Credentials?, zone: Zone, since start: ContinuousClock.Instant) async throws(ToolError) {
+        try replay.check(try await replay.log.cut(at: .end))
+        backup = try await BackupReport(replay)
+        (self.replay, self.compared, self.zone, self.start) = (replay, compared, zone, start)
+    }
+
+    /// A drill changes no server, so it does not ask.
+    func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        dialogue.show([backup.text(in: zone)])
+        guard dialogue.isDryRun else { return true }
+        let comparison = compared.map { ", for a comparison with \(HostPort(host: $0.url.host, port: $0.url.port))" } ?? ""
+        return try dialogue.allows("Restores \(replay.selection.text) up to now in a private server\(comparison)")
+    }
+
     /// - Throws: why the backup is not proved.
-    func run(since start: ContinuousClock.Instant) async throws(ToolError) -> Result {
+    func perform(in dialogue: Dialogue) async throws(ToolError) -> Result {
         let log = replay.log
-        try replay.check(try await log.cut(at: .end))
-        let backup = try await BackupReport(replay)
-        say(backup.text(in: zone))
         var comparing = Duration.zero
         var snapshot: ReplicaSnapshot?
         if let compared {
-            say("Reading the tables at \(HostPort(host: compared.url.host, port: compared.url.port)) …")
+            dialogue.show(["Reading the tables at \(HostPort(host: compared.url.host, port: compared.url.port)) …"])
             let began = ContinuousClock.now
             snapshot = try ReplicaSnapshot(of: compared, replay.selection, after: replay.gtids, asDumped: replay.backup.isSQL)
             if let snapshot { try await waitForLog(toHave: snapshot) }
             comparing += .now - began
         }
         let end = try await log.cut(at: .end)
-        let survey = try replay.survey(to: end)
-        say("Loading the backup into a private server …")
-        let loaded = try replay.load(for: survey)
+        let analysis = try replay.analysis(to: end)
+        dialogue.show(["Loading the backup into a private server …"])
+        let loaded = try replay.load(for: analysis)
         let count = end.goal.subtracting(replay.gtids).count
-        say("Applying \(Wording.transactions(count)) …")
+        dialogue.show(["Applying \(Wording.transactions(count)) …"])
         var notCompared: [TableName] = []
         if let snapshot {
             let cut = try await log.cut(after: snapshot.least)
@@ -94,17 +107,15 @@ struct Drill {
 
     /// The primary, or a replica of it, can be ahead of the log. Its own transactions never arrive there.
     private func waitForLog(toHave snapshot: ReplicaSnapshot) async throws(ToolError) {
-        let deadline = ContinuousClock.now + Self.logTimeout
+        let deadline = Deadline(after: Self.logTimeout)
         while case let log = try await replay.log.cut(at: .end).goal,
             snapshot.final.subtracting(log).entries.contains(where: { entry in log.entries.contains { $0.tsid == entry.tsid } })
         {
-            guard .now < deadline else {
+            guard await deadline.pause() else {
                 throw ToolError(
                     .failure, "\(snapshot.name) has transactions that the log lacks: \(snapshot.final.subtracting(log).briefText)",
                     hint: "see kingbus-ctl status; with --from, the archive may be behind")
             }
-            // Nothing cancels this task.
-            try? await Task.sleep(for: .milliseconds(100))
         }
     }
 
@@ -155,7 +166,7 @@ struct Drill {
 
     /// The tables that differ, each with the rest of a sentence.
     private func differences(
-        of tables: Set<TableName>, _ snapshot: ReplicaSnapshot, _ session: SQLSession
+        of tables: Set<TableName>, _ snapshot: ReplicaSnapshot, _ session: MySQLSession
     ) throws(ToolError) -> [TableName: String] {
         var found: [TableName: String] = [:]
         for table in tables {
@@ -195,7 +206,7 @@ private struct ChangedMeanwhile: LogVisitor {
     mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
         guard !query.isFrame, case .named(let names) = ChangedTables(of: query, DatabaseRewrite()) else { return }
         let tables = names.map { TableName(database: $0.database, table: $0.table).lowercased }
-        let isDefinition = TableStatement.mayConcernTables(query.query) || StatementHead(query).kind?.hasPrefix("OPTIMIZE") == true
+        let isDefinition = TableStatement.mayConcernTables(query.query) || StatementWords(query.query).first == "OPTIMIZE"
         if isDefinition { altered.formUnion(tables) } else { written.formUnion(tables) }
     }
 }

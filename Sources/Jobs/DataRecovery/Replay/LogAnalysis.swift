@@ -4,11 +4,11 @@ import MySQLClient
 
 /// What the log between a backup and a cut needs from the server that applies it, and what it removes there.
 ///
-///     var survey = LogSurvey(ignoresLetterCase: false)
-///     try scan.read(after: backup, before: cut, into: &survey)
+///     var analysis = LogAnalysis(ignoresLetterCase: false)
+///     try scan.read(after: backup, before: cut, into: &analysis)
 ///
 /// A ``TableName`` with an empty table stands for a database.
-struct LogSurvey: LogVisitor {
+struct LogAnalysis: LogVisitor {
     /// A DROP, a TRUNCATE, or another statement that removes rows without row events.
     struct Removal: Hashable {
         let statement: ScannedStatement
@@ -28,6 +28,10 @@ struct LogSurvey: LogVisitor {
 
     /// Percona Toolkit writes these with statements, also on a server that logs rows. They have no triggers.
     private static let toolTables: Set<String> = ["heartbeat", "checksums"]
+    /// These statements change no table.
+    private static let harmlessVerbs: Set<String> = [
+        "BEGIN", "COMMIT", "XA", "SAVEPOINT", "ROLLBACK", "FLUSH", "ANALYZE", "OPTIMIZE", "GRANT", "REVOKE",
+    ]
 
     /// Whether names are kept in lower case.
     let ignoresLetterCase: Bool
@@ -93,27 +97,27 @@ struct LogSurvey: LogVisitor {
         guard !skipped.contains(gtid) else { return }
         let usesSystemZone = takeZone(of: query)
         guard !query.isFrame else { return }
-        let statement = ScannedStatement(gtid: gtid, microseconds: microseconds, text: query.excerpt)
-        let head = StatementHead(query)
-        let verb = String(head.kind?.prefix { $0 != " " } ?? "")
+        let statement = ScannedStatement(query, of: gtid, at: microseconds)
+        let (verb, object) = (statement.outline.verb, statement.outline.object)
         switch XAStatement(query.query) {
         case .start(let xid): openXA.insert(xid)
         case .commit(let xid), .rollback(let xid):
             if openXA.remove(xid) == nil, earlierXA.count < Self.maxRemovals { earlierXA[xid] = earlierXA[xid] ?? statement }
         case nil: break
         }
-        guard !head.isHarmless, !["XA", "SAVEPOINT", "ROLLBACK", "GRANT", "REVOKE"].contains(verb) else { return }
+        guard !Self.harmlessVerbs.contains(verb), !StatementHead(query).emptiesMemoryTable else { return }
         // A statement about an account uses the zone only for the time of its password's change.
-        let isAboutAccount = ["CREATE USER", "ALTER USER", "CREATE ROLE"].contains(head.kind)
+        let isAboutAccount = object == "USER" || object == "ROLE"
         if usesSystemZone, !isAboutAccount { systemZoneStatement = systemZoneStatement ?? statement }
-        if statement.text.contains(/(?i)^(?:\/\*![0-9]*|\/\*.*?\*\/|\s)*(?:CREATE|ALTER|DROP)\s+(?:DATABASE|SCHEMA)\b/) {
+        if object == "DATABASE" || object == "SCHEMA" {
             // MySQL logs it with that database as the default one.
             databaseStatements[folded(query.database.string), default: GTIDSet()].insert(gtid)
         }
         let definition = TableStatement(query, isMariaDB: false)
         take(definition?.effects ?? [], of: statement)
         let changesRows = definition == nil && !["CREATE", "ALTER", "DROP", "RENAME", "REPAIR", "SET"].contains(verb)
-        takeNames(of: query, statement, isDefinition: definition != nil, changesRows: changesRows, mayRead: changesRows || verb == "CREATE")
+        let mayRead = changesRows || verb == "CREATE" || verb == "ALTER" && object == "VIEW"
+        takeNames(of: query, statement, isDefinition: definition != nil, changesRows: changesRows, mayRead: mayRead)
     }
 
     /// - Returns: whether the statement has used the zone `SYSTEM`.
@@ -131,10 +135,10 @@ struct LogSurvey: LogVisitor {
         for effect in effects {
             switch effect {
             case .creates(let name):
-                if isOld(folded(name)), statement.text.contains(/(?i)\sIF\s+NOT\s+EXISTS\b/) { mayHaveExisted.insert(folded(name)) }
+                if isOld(folded(name)), statement.outline.isConditional { mayHaveExisted.insert(folded(name)) }
                 create(folded(name))
             case .drops(let name):
-                if isOld(folded(name)), !statement.text.contains(/(?i)\sIF\s+EXISTS\b/) { droppedOld.insert(folded(name)) }
+                if isOld(folded(name)), !statement.outline.isConditional { droppedOld.insert(folded(name)) }
                 if !dropped.contains(folded(name)) { removed.append(folded(name)) }
                 drop(folded(name))
             case .empties(let name):
@@ -166,11 +170,11 @@ struct LogSurvey: LogVisitor {
         case .named(let names) where !names.isEmpty:
             let tables = names.map { folded(TableName(database: $0.database, table: $0.table)) }
             link.changed = Set(tables.map(\.database))
-            if statement.text.contains(/(?i)^CREATE\s+TEMPORARY\s/) { temporary.formUnion(tables) }
+            if statement.outline.verb == "CREATE", statement.outline.isTemporary { temporary.formUnion(tables) }
             if !isDefinition { for table in tables { need(table, statement.gtid) } }
             if changesRows, tables.allSatisfy({ Self.toolTables.contains($0.table) }) { isOfTool = true }
         // A view or a trigger. The applier may judge it by any of its names.
-        case .named where statement.text.uppercased().contains(/\s(VIEW|TRIGGER)\s/), .unknown: link.changed = link.named
+        case .named where ["VIEW", "TRIGGER"].contains(statement.outline.object), .unknown: link.changed = link.named
         case .named: return
         }
         if changesRows, !isOfTool {

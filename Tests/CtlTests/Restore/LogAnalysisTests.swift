@@ -4,7 +4,7 @@ import Testing
 @testable import DataRecovery
 @testable import kingbus_ctl
 
-@Suite struct LogSurveyTests {
+@Suite struct LogAnalysisTests {
     /// Gives a visitor statements as the transactions 1, 2, and so on. `rows shop.t` stands for row events.
     private func visit<Visitor: LogVisitor>(_ visitor: Visitor, _ statements: [String]) throws -> Visitor {
         var visitor = visitor
@@ -22,7 +22,7 @@ import Testing
         return visitor
     }
 
-    private func survey(_ statements: String...) throws -> LogSurvey { try visit(LogSurvey(ignoresLetterCase: false), statements) }
+    private func analysis(_ statements: String...) throws -> LogAnalysis { try visit(LogAnalysis(ignoresLetterCase: false), statements) }
 
     @Test(
         "the accident is the last statement that has removed rows of the named tables",
@@ -44,38 +44,66 @@ import Testing
 
     @Test("a backup needs the tables that the log changes before it creates them")
     func needed() throws {
-        let survey = try survey(
+        let analysis = try analysis(
             "rows shop.a", "CREATE TABLE b (i INT)", "rows shop.b", "RENAME TABLE c TO d", "rows shop.d", "DROP TABLE b")
-        #expect(survey.needed.keys.map(\.plain).sorted() == ["shop.a", "shop.c"])
-        #expect(survey.created.map(\.plain) == ["shop.d"] && survey.dropped.map(\.plain).sorted() == ["shop.b", "shop.c"])
-        #expect(survey.removals.map(\.statement.text) == ["DROP TABLE b"])
+        #expect(analysis.needed.keys.map(\.plain).sorted() == ["shop.a", "shop.c"])
+        #expect(analysis.created.map(\.plain) == ["shop.d"] && analysis.dropped.map(\.plain).sorted() == ["shop.b", "shop.c"])
+        #expect(analysis.removals.map(\.statement.text) == ["DROP TABLE b"])
     }
 
     @Test("a backup does not need the temporary tables of a session that logs statements")
     func temporary() throws {
-        let survey = try survey(
+        let analysis = try analysis(
             "CREATE TEMPORARY TABLE t (i INT)", "INSERT INTO t VALUES (1)", "TRUNCATE t", "INSERT INTO a SELECT * FROM t")
-        #expect(survey.needed.keys.map(\.plain) == ["shop.a"])
+        #expect(analysis.needed.keys.map(\.plain) == ["shop.a"])
     }
 
     @Test("databases are linked by the statements that change one of them, also through a third")
     func links() throws {
-        let survey = try survey(
+        let analysis = try analysis(
             "RENAME TABLE crm.a TO old.a", "RENAME TABLE old.a TO shop.a", "CREATE TABLE b LIKE models.b",
             "INSERT INTO stats.t SELECT * FROM shop.a", "GRANT SELECT ON other.* TO bob")
-        #expect(survey.linked(to: ["shop"]).mapValues(\.gtid.number) == ["old": 2, "crm": 1, "models": 3])
-        #expect(Array(survey.rowStatements.keys) == ["stats"])
+        #expect(analysis.linked(to: ["shop"]).mapValues(\.gtid.number) == ["old": 2, "crm": 1, "models": 3])
+        #expect(Array(analysis.rowStatements.keys) == ["stats"])
     }
 
     @Test("the end of an XA transaction is noted if the log does not have its beginning")
     func earlierXA() throws {
-        let survey = try survey("XA COMMIT X'61',X'',1", "XA START X'62',X'',1", "XA END X'62',X'',1", "XA COMMIT X'62',X'',1")
-        #expect(survey.earlierXA.values.map(\.gtid.number) == [1])
+        let analysis = try analysis("XA COMMIT X'61',X'',1", "XA START X'62',X'',1", "XA END X'62',X'',1", "XA COMMIT X'62',X'',1")
+        #expect(analysis.earlierXA.values.map(\.gtid.number) == [1])
     }
 
     @Test("only the rows of a dropped partition are offered for a merge")
-    func partitions() {
-        #expect(NextSteps.partitions(in: "alter table a drop partition p1, `p 2`") == "p1, `p 2`")
-        #expect(NextSteps.partitions(in: "ALTER TABLE a TRUNCATE PARTITION ALL") == nil && NextSteps.partitions(in: "TRUNCATE a") == nil)
+    func partitions() throws {
+        let long = String(repeating: "a", count: 64)
+        let found = try analysis("alter table \(long) drop partition p1, `p 2`", "ALTER TABLE a TRUNCATE PARTITION ALL", "TRUNCATE a")
+        #expect(found.removals.map(\.statement.outline.removedPartitions) == [["p1", "p 2"], [], []])
+    }
+
+    // MySQL 8.4.2 has logged the statements of the next tests.
+
+    @Test(
+        "a view or a trigger links the databases that it reads, whoever its definer is",
+        arguments: [
+            "CREATE ALGORITHM=UNDEFINED DEFINER=`application`@`10.20.30.%` SQL SECURITY DEFINER VIEW `v` AS select * from crm.c",
+            "CREATE OR REPLACE ALGORITHM=UNDEFINED DEFINER=`root`@`127.0.0.1` SQL SECURITY DEFINER VIEW `v` AS select * from crm.c",
+            "CREATE DEFINER=`application`@`10.20.30.%` trigger g before insert on t for each row set new.i=(select max(i) from crm.c)",
+        ])
+    func longDefiner(statement: String) throws { #expect(try analysis(statement).linked(to: ["shop"])["crm"] != nil) }
+
+    @Test("a long comment does not hide IF NOT EXISTS or CREATE DATABASE")
+    func longComment() throws {
+        let comment = "/* \(String(repeating: "x", count: 700)) */"
+        #expect(try analysis("\(comment) CREATE TABLE IF NOT EXISTS b (i int primary key)").mayHaveExisted.map(\.plain) == ["shop.b"])
+        #expect(try analysis("\(comment) CREATE DATABASE logs").databaseStatements.count == 1)
+    }
+
+    @Test("a definition after a comment is not taken for a change of rows")
+    func commentedDefinition() throws { #expect(try analysis("/* x */ drop view v").rowStatements.isEmpty) }
+
+    @Test("only a DROP without IF EXISTS shows that its table has existed")
+    func conditionalDrop() throws {
+        let found = try analysis("DROP TABLE `a` /* generated by server */", "DROP TABLE IF EXISTS `b` /* generated by server */")
+        #expect(found.droppedOld.map(\.plain) == ["shop.a"])
     }
 }

@@ -1,11 +1,9 @@
-import Common
 import BinlogInput
-import ClusterAPI
 import Common
 import MySQLClient
 
 /// What statements of the log need on a new server, and a dump does not give it.
-extension SQLSession {
+extension MySQLSession {
     private static let day = 86_400
 
     /// Creates the accounts with whose privileges triggers, routines and views run. Nobody can log in with them.

@@ -1,0 +1,59 @@
+import Common
+import Job
+import MySQLClient
+
+/// `pitr --abort`: ends an unfinished recovery where it is.
+package struct PitrAbortJob: PlannedJob {
+    private let mysql: MySQLSession
+    private let server: RestoredServer
+
+    /// - Throws: also if another command works on the server, unless this is a dry run.
+    package init(on mysql: MySQLSession, in dialogue: Dialogue) throws(ToolError) {
+        self.mysql = mysql
+        server = try RestoredServer.read(in: mysql, locks: !dialogue.isDryRun)
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard server.note == nil else {
+            return try dialogue.allows("Ends the unfinished recovery of \(mysql.endpoint) where it is", needsYes: false)
+        }
+        let report = PitrAbortReport(server: mysql.endpoint, executedGTIDSet: server.facts.executed.compactText)
+        try dialogue.print(result: report) { report.text }
+        return false
+    }
+
+    package func perform(in dialogue: Dialogue) throws(ToolError) {
+        guard let note = server.note else { return }
+        let plan = PitrPlan(server: server, before: note.before, goal: GTIDSet(), skip: note.skipped, filter: note.filter)
+        if server.ownChannel?.isApplying == true { mysql.cancelBlockedAppliers() }
+        try mysql.execute(recovery: plan.aborting)
+        let executed = try mysql.gtids()
+        let report = PitrAbortReport(
+            server: mysql.endpoint, isAborted: true, executedGTIDSet: executed.compactText,
+            skippedGTIDSet: note.skipped.intersection(executed).compactText)
+        try dialogue.print(result: report) { report.text }
+    }
+}
+
+/// The result of `--abort`, for people and as `--output json` prints it.
+struct PitrAbortReport: Encodable {
+    var server: String
+    /// False if the server had no unfinished recovery.
+    var isAborted: Bool = false
+    var executedGTIDSet: String
+    /// The transactions that it counts as executed, although they were skipped.
+    var skippedGTIDSet: String = ""
+
+    enum CodingKeys: String, CodingKey {
+        case server
+        case isAborted = "aborted"
+        case executedGTIDSet = "executed_gtid_set"
+        case skippedGTIDSet = "skipped_gtid_set"
+    }
+
+    var text: String {
+        guard isAborted else { return "\(server) has no unfinished recovery. Nothing was changed.\n" }
+        return "The recovery is aborted. \(server) stays read-only, and has these transactions: \(Wording.briefSet(executedGTIDSet))\n"
+            + (skippedGTIDSet.isEmpty ? "" : "These of them were skipped: \(Wording.briefSet(skippedGTIDSet))\n")
+    }
+}

@@ -1,0 +1,182 @@
+import BinlogInput
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+
+/// `pitr`: brings a server with a restored backup to a cut in the log. It continues a recovery that was interrupted.
+package struct PitrJob: PlannedJob {
+    /// The plan shows what so many of the skipped transactions are.
+    private static let maxShownSkips = 10
+
+    /// From this number of transactions on, the command reports that it reads them.
+    private static let manyTransactions: UInt64 = 100_000
+
+    private let mysql: MySQLSession
+    private let client: AdminClient
+    private let nodes: PitrNodes
+    private let time: TypedTime?
+    private let plan: PitrPlan
+    private let report: PitrReport
+    private let events: ScheduledEvents
+    /// The first node to read from, and what the replay will do; nil if the server is at the cut.
+    private let replay: (node: HostPort, forecast: PitrForecast)?
+
+    /// Checks the server, and reads the log up to the cut.
+    ///
+    /// - Parameter login: returns the user at the cluster's nodes, and may ask for its password.
+    /// - Throws: if the server may be in use, or cannot reach the cut exactly.
+    package init(
+        _ request: PitrRequest, on mysql: MySQLSession, from source: LogSource, in dialogue: Dialogue,
+        login: () throws(ToolError) -> LogSource.Login
+    ) async throws(ToolError) {
+        let restored = try RestoredServer.read(in: mysql, locks: !dialogue.isDryRun)
+        let client = source.client
+        let status: StatusAnswer = try await client.get("/v1/status").decoded()
+        let registered = status.hasServers ? try await client.get("/v1/servers").decoded(ServersAnswer.self).servers : []
+        try restored.check(in: status, registered: registered, log: try status.set(status.executedGTIDSet))
+        try restored.check(ServerSessions(of: mysql.connection))
+        let events = try mysql.read(ScheduledEvents.init(of:))
+        try events.check(on: restored)
+
+        let account = try source.login(or: login)
+        let nodes = PitrNodes(ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: account.user, password: account.password)
+        let cut = try await request.cut(after: restored.facts.executed, client)
+        try source.checkReplay(after: restored.facts.executed, to: cut)
+        let log = try nodes.log()
+        try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
+        try restored.check(release: log.release)
+        var plan = try request.plan(for: restored, to: cut, beforeCut: try status.set(cut.gtidSetBefore), log)
+        var report = PitrReport(plan, server: mysql.endpoint, cut: cut, skipped: await Self.describe(plan.skip, client))
+        if plan.isAtCut {
+            if !dialogue.isDryRun { report.executedGTIDSet = restored.facts.executed.compactText }
+            replay = nil
+        } else {
+            let node = try nodes.node(for: plan)
+            let forecast = try Self.forecast(plan, mysql, try nodes.scan(at: node), log, dialogue)
+            plan.filteredOut = plan.filter?.otherDatabaseStatements(in: forecast.analysis) ?? GTIDSet()
+            try forecast.check(systemTimeZone: log.systemTimeZone)
+            for warning in restored.warnings(at: mysql.endpoint, readingFrom: node, log) + forecast.warnings { dialogue.warn(warning) }
+            if !plan.skip.isEmpty {
+                dialogue.warn(
+                    "with --skip, the server has other rows than the cluster's servers under the same GTIDs; do not use it as their replica"
+                )
+            }
+            report.add(forecast.analysis, statements: plan.beginning(from: node, user: nodes.user, password: nil))
+            report.missingTables = Self.missingTables(forecast, nodes, at: node, log)
+            replay = (node, forecast)
+        }
+        (self.mysql, self.client, self.nodes, time) = (mysql, client, nodes, request.time)
+        (self.plan, self.report, self.events) = (plan, report, events)
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        dialogue.show(text: report.cutText)
+        guard let replay, !dialogue.isDryRun else {
+            try dialogue.print(result: report) { plan.isAtCut ? "" : report.statementText }
+            if !plan.isAtCut, let warning = time?.doubt { dialogue.warn(warning) }
+            return false
+        }
+        // One question is enough.
+        if try dialogue.confirm(warning: time?.doubt) { return true }
+        if let time { try replay.forecast.check(unconfirmed: time) }
+        return try dialogue.allows(
+            "Makes \(mysql.endpoint) read-only, and applies \(Wording.transactions(report.transactions)) there", needsYes: false)
+    }
+
+    package func perform(in dialogue: Dialogue) async throws(ToolError) {
+        guard let replay else { return }
+        // A load may have begun while the user read the plan.
+        if dialogue.canAsk { try plan.server.check(ServerSessions(of: mysql.connection)) }
+        var report = report
+        report.executedGTIDSet = try await recover(from: replay.node, dialogue).compactText
+        report.events = events
+        try addResults(to: &report, dialogue)
+        try dialogue.print(result: report) { report.resultText }
+    }
+
+    // MARK: - The plan
+
+    /// The first transactions of a set. Purged ones are left out.
+    private static func describe(_ gtids: GTIDSet, _ client: AdminClient) async -> [LocatedTransaction] {
+        var found: [LocatedTransaction] = []
+        for gtid in gtids.all.prefix(Self.maxShownSkips) {
+            if let transaction = try? await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction { found.append(transaction) }
+        }
+        return found
+    }
+
+    private static func forecast(
+        _ plan: PitrPlan, _ mysql: MySQLSession, _ scan: LogScan, _ log: PitrNodes.Log, _ dialogue: Dialogue
+    ) throws(ToolError) -> PitrForecast {
+        let (ignoresCase, filter) = (plan.server.ignoresLetterCase, plan.filter)
+        let contents = try mysql.read { connection throws(ClientError) in
+            try ServerContents(of: connection, ignoresLetterCase: ignoresCase, readsReferences: filter != nil)
+        }
+        if plan.missing.count >= Self.manyTransactions, !dialogue.isJSON {
+            let text = "reading the statements of \(Wording.transactions(plan.missing.count))"
+            dialogue.report(text)
+        }
+        var analysis = LogAnalysis(ignoresLetterCase: ignoresCase)
+        analysis.concerns = { filter?.includes($0) ?? true }
+        // The purged ones that the server lacks are after the cut.
+        try scan.read(after: plan.server.facts.executed.union(plan.skip).union(log.purged), before: plan.before, into: &analysis)
+        return PitrForecast(plan: plan, analysis: analysis, contents: contents)
+    }
+
+    /// The primary's tables that the server will lack, although the log does not create them after the cut; nil if that is not known.
+    private static func missingTables(
+        _ forecast: PitrForecast, _ nodes: PitrNodes, at node: HostPort, _ log: PitrNodes.Log
+    ) -> [String]? {
+        let ignoresCase = forecast.plan.server.ignoresLetterCase
+        guard let all = nodes.primaryTables(at: node, in: forecast.contents.databases, ignoresLetterCase: ignoresCase) else { return nil }
+        var missing = forecast.lacking(of: all)
+        if !missing.isEmpty {
+            var later = LogAnalysis(ignoresLetterCase: ignoresCase)
+            let excluded = forecast.plan.goal.subtracting(forecast.plan.skip).union(log.purged)
+            guard (try? nodes.scan(at: node).read(after: excluded, before: nil, into: &later)) != nil else { return nil }
+            missing.subtract(later.created)
+        }
+        return missing.sorted().map(\.plainText)
+    }
+
+    // MARK: - Changing the server
+
+    private func recover(from node: HostPort, _ dialogue: Dialogue) async throws(ToolError) -> GTIDSet {
+        let signals = StopSignals()
+        defer { signals.release() }
+        let run = PitrRun(plan: plan, mysql: mysql, nodes: nodes, dialogue: dialogue) { StopSignals.areCaught }
+        do throws(ToolError) { return try await run.run(from: node) } catch {
+            guard !StopSignals.areCaught, let failure = ApplierFailure(on: mysql.connection, plan.server.dialect), failure.maySkip,
+                let gtid = failure.gtid,
+                let found = try? await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction
+            else { throw error }
+            var (error, skip) = (error, plan.skip)
+            skip.insert(gtid)
+            error.hint =
+                (error.hint.map { "\($0); " } ?? "") + "only if you can do without all of the transaction (\(found.summary)),"
+                + " leave it out with --skip \(skip.compactText)"
+            throw error
+        }
+    }
+
+    /// The log may have dropped the command's account, so a question that fails is only a warning.
+    private func addResults(to report: inout PitrReport, _ dialogue: Dialogue) throws(ToolError) {
+        do throws(ClientError) {
+            report.events = try ScheduledEvents(of: mysql.connection)
+            report.preparedXA = try mysql.connection.preparedTransactions()
+        } catch {
+            dialogue.warn(
+                "the recovery has ended, but its prepared XA transactions and disabled events cannot be listed (error \(error.shortText));"
+                    + " the log may have changed this user; run XA RECOVER there as another one")
+        }
+        // One can have run after the first check, and before the server was read-only.
+        try report.events.check(on: plan.server)
+    }
+}
+
+extension ClientError {
+    /// MySQL's text for a missing privilege can speak of damaged data, so an error of the server is only its number.
+    fileprivate var shortText: String { if case .server(let number) = code { "\(number.rawValue)" } else { reason } }
+}

@@ -1,0 +1,34 @@
+import Common
+import Job
+import MySQLClient
+
+/// `restore --spare`: copies the tables from a server that `pitr` has brought to the cut.
+struct RestoreSpareJob: PlannedJob {
+    private let source: MySQLSession
+    private let delivery: TableDelivery
+
+    /// - Throws: if the server's tables are not at a cut, or can still change.
+    init(from source: MySQLSession, _ delivery: TableDelivery) throws(ToolError) {
+        (self.source, self.delivery) = (source, delivery)
+        let spare = try source.read(RestoredServer.init(of:))
+        guard spare.note == nil, !spare.facts.channels.contains(where: \.isApplying), try source.value("SELECT @@GLOBAL.read_only") == "1"
+        else {
+            throw ToolError(
+                .failure, "nothing was changed: the data of \(source.name) can still change",
+                hint: "let kingbus-ctl pitr finish there; a spare server must be read-only, and must not replicate")
+        }
+        if let filter = spare.usedFilter, let other = delivery.selection.databases?.first(where: { !filter.includes($0) }) {
+            throw ToolError(
+                .failure, "nothing was changed: \(source.name) was recovered with \(filter.optionText), so \(other) is not at the cut",
+                hint: "restore the backup again, and add --database \(ShellText.word(other)) to kingbus-ctl pitr")
+        }
+    }
+
+    func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try delivery.propose(RestoreReport(spare: source.name), in: dialogue) }
+
+    func perform(in dialogue: Dialogue) throws(ToolError) {
+        var report = RestoreReport(spare: source.name)
+        try delivery.deliver(from: source, removedKeys: [], partitions: [], into: &report, dialogue)
+        try dialogue.print(result: report) { report.resultText }
+    }
+}
