@@ -1,13 +1,8 @@
 import ArgumentParser
 import BinlogInput
-import ClusterAPI
 import Common
 import DataRecovery
 import Job
-import LogFormat
-import LogStore
-import ObjectStore
-import Terminal
 
 struct RecoverCommand: AsyncParsableCommand, Sendable {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,7 @@
 import ArgumentParser
 import BinlogInput
-import ClusterAPI
 import Common
 import DataRecovery
-import Glibc
 import Terminal
 
 /// The options of `restore` for its private server, and for what that may load.

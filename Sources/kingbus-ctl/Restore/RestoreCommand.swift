@@ -3,12 +3,9 @@ import BinlogInput
 import ClusterAPI
 import Common
 import DataRecovery
-import FoundationEssentials
-import Glibc
 import Job
 import MySQLClient
 import MySQLWire
-import Terminal
 
 struct RestoreCommand: LogCommand {
     static let configuration = CommandConfiguration(

@@ -2,7 +2,7 @@ import Glibc
 
 /// The variables of the process's environment. Tests set their own.
 package struct Environment {
-    private let variables: [String: String]?
+    var variables: [String: String]?
 
     /// - Parameter variables: nil for those of the process.
     package init(variables: [String: String]? = nil) { self.variables = variables }
