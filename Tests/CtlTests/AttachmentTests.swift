@@ -1,3 +1,4 @@
+import ArgumentParser
 import ClusterAPI
 import Common
 import MySQLClient
@@ -303,5 +304,11 @@ import Testing
                 && warnings[2].contains("1062"))
         #expect(attachment.resumption == "START REPLICA IO_THREAD")
         #expect(Attachment(replica: try self.replica(), status: try status()).resumption == nil)
+    }
+
+    @Test func `the statements are run only with --run, and never in a dry run`() throws {
+        func isDryRun(_ options: String...) throws -> Bool { try AttachCommand.parse(["mysql://root@db5"] + options).isDryRun }
+        let results = try [isDryRun(), isDryRun("--yes"), isDryRun("--run", "--dry-run"), isDryRun("--run"), isDryRun("--run", "--yes")]
+        #expect(results == [true, true, true, false, false])
     }
 }

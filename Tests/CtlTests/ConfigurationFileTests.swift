@@ -35,8 +35,8 @@ import Testing
         ("token-file: topsecret\ntoken-file: x", "line 2: token-file is given twice"),
         ("admin http://a:1", "line 1: this is not a setting"),
         ("token-file: 0123456789abcdef0123456789abcdef", "line 1: a token must not"), ("token-file:", "line 1: a value is missing"),
-        ("admin: [http://a:1]", "line 1: a value cannot begin with '['"), ("tls-ca: 'topsecret", "line 1: the quotes"),
-        ("tls-ca: a\n- topsecret", "line 2: only admin can have a list"), (" admin: http://a:1", "line 1: this is not a setting"),
+        ("admin: *topsecret", "line 1: a value cannot begin with *"), ("tls-ca: 'topsecret", "line 1: the quotes"),
+        ("tls-ca:\n- topsecret", "line 1: tls-ca needs one value"), ("tls-ca: a\n admin: topsecret", "line 2: the indentation"),
     ]) func `an error names the file and the line, and shows no value`(text: String, message: String) throws {
         let error = try #require(throws: ToolError.self) { try parse(text) }
         #expect(error.code == .usage)
@@ -69,5 +69,24 @@ import Testing
                 == ClusterAccess(endpoints: ["http://option:1"], tokenFile: "/option", authority: "/option"))
         environment.variables = ["HOME": "/nowhere"]
         #expect(try access().endpoints == [AdminClient.defaultEndpoint])
+    }
+
+    @Test(arguments: [
+        "admin: [http://a:1, http://b:1]", "admin: http://a:1 # first\n\n- http://b:1", "admin: # both\n\t-http://a:1\n    - 'http://b:1'",
+        "---\ntls-ca: ''\n---\nadmin: http://a:1,http://b:1\n--- # end",
+    ]) func `addresses are read as YAML, and as older releases read them`(text: String) throws {
+        #expect(try parse(text)[.admin] == "http://a:1,http://b:1")
+    }
+
+    @Test(arguments: ["/a: b/ca.pem", "/ca:", "/team's files/ca.pem", "/a#b", "/a 'b #c'/d", "/a\\b"])
+    func `a path needs no quotes`(path: String) throws { #expect(try parse("tls-ca: \(path)  # ours")[.authority] == path) }
+
+    @Test(arguments: ["/team's files/token", "/a\\b #c/token"]) func `a cluster in any folder becomes known`(path: String) throws {
+        let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-ctl-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: folder) }
+        let known = KnownClusters(Environment(variables: ["XDG_CONFIG_HOME": folder.path(percentEncoded: false)]))
+        #expect(known.add("shop", ClusterAccess(endpoints: ["https://kb1:8707"], tokenFile: path)) == nil)
+        #expect(try ConfigurationFile(reading: known.path(of: "shop") ?? "", home: nil)[.tokenFile] == path)
     }
 }

@@ -16,8 +16,8 @@ struct AttachCommand: CtlCommand {
             cluster must still have everything that the server lacks. If the server replicates from another one now, it replicates from the \
             cluster afterwards.
 
-            Without --run, nothing is changed, and the printed statements have … for the password. With --run, the command waits until the \
-            server replicates.
+            Without --run, nothing is changed, and the printed statements have … for the password. With --run, the command asks on \
+            a terminal, runs them, and waits until the server replicates.
 
             The server needs a server_id of its own, and must not have named replication channels. If a statement fails, replication that ran \
             before is started again.
@@ -44,13 +44,25 @@ struct AttachCommand: CtlCommand {
     @Flag(name: .customLong("run"), help: "Run the statements, and wait until the server replicates.")
     var isRun = false
 
+    @Flag(help: "Print the statements, and change nothing, even with --run.")
+    var dryRun = false
+
+    @Flag(help: "With --run: do not ask for confirmation on a terminal.")
+    var yes = false
+
     @OptionGroup var login: ReplicaLoginOptions
 
+    /// Whether the statements are only printed.
+    var isDryRun: Bool { dryRun || !isRun }
+
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let job = AttachJob(user: login.replicaUser, isRun: isRun, dialogue: connection.dialogue) { () throws(ToolError) in
+        var dialogue = connection.dialogue
+        (dialogue.isDryRun, dialogue.isConfirmed) = (isDryRun, yes)
+        let mysql = try server.connect(logLevel: connection.logLevel)
+        let job = try await AttachJob(mysql, client, user: login.replicaUser, dialogue: dialogue) { () throws(ToolError) in
             try login.password(at: connection)
         }
-        try await job.run(on: try server.connect(logLevel: connection.logLevel), client)
+        try await job.run(in: dialogue)
         return .success
     }
 }

@@ -1,3 +1,4 @@
+import ClusterSetup
 import ClusterAPI
 import Common
 import Glibc
@@ -10,8 +11,7 @@ import Terminal
 ///     token-file: token        # relative to this file
 ///     tls-ca: ~/kingbus/ca.pem
 ///
-/// The file is simple YAML: one value for each name, and also a list for `admin`. This type reads just that, because a library for all of
-/// YAML needs Foundation with its 40 MB of data, and would make the start of every command slower.
+/// Each setting has one value; `admin` may have a list.
 struct ConfigurationFile: Hashable {
     enum Setting: String, CaseIterable {
         case admin
@@ -56,26 +56,37 @@ struct ConfigurationFile: Hashable {
 
     // MARK: - Parsing
 
-    /// What is wrong with a line. It never contains a value, which may be a secret.
-    private struct Problem: Error {
-        var reason: String
-        var hint: String?
-
-        init(_ reason: String, hint: String? = nil) {
-            self.reason = reason
-            self.hint = hint
-        }
-    }
-
     /// - Parameters:
     ///   - path: for error messages, and for the folder that relative paths begin at.
     ///   - home: the folder for `~/`.
     init(parsing text: String, path: String, home: String?) throws(ToolError) {
-        var last: Setting?
-        for (number, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
-            do throws(Problem) { try read(line, &last) } catch {
-                throw ToolError(.usage, "\(path), line \(number + 1): \(error.reason)", hint: error.hint)
+        func problem(in line: Int, _ reason: String, hint: String? = nil) -> ToolError {
+            ToolError(.usage, "\(path), line \(line): \(reason)", hint: hint)
+        }
+        let lines = Self.asYAML(text)
+        let root: YAMLNode
+        do { root = try YAMLNode(parsing: lines.joined(separator: "\n")) } catch { throw problem(in: error.line, error.reason) }
+        guard case .mapping(let entries) = root.content else { throw problem(in: root.line, "only admin can have a list") }
+        for entry in entries {
+            let (name, line) = (entry.key, entry.value.line)
+            let value = Self.text(of: entry.value, allowsList: name == Setting.admin.rawValue)
+            let looksLikeToken = value.map { $0.count >= 32 && $0.allSatisfy(\.isHexDigit) } ?? false
+            guard name != "token", name != Setting.tokenFile.rawValue || !looksLikeToken else {
+                throw problem(
+                    in: line, "a token must not be in this file",
+                    hint: "write it to a file of its own, and name that file: token-file: PATH")
             }
+            guard let setting = Setting(rawValue: name) else {
+                let names = Setting.allCases.map(\.rawValue)
+                throw problem(
+                    in: line, "'\(name)' is not a setting\(Similarity.question(name, among: names))",
+                    hint: "the settings are \(names.joined(separator: ", "))")
+            }
+            guard let value else { throw problem(in: line, "\(name) needs one value; only admin can have a list") }
+            guard !value.isEmpty || setting == .admin || lines[line - 1].contains(where: { "'\"".contains($0) }) else {
+                throw problem(in: line, "a value is missing")
+            }
+            values[setting] = value
         }
         let folder = path.prefix(upTo: path.lastIndex(of: "/") ?? path.startIndex)
         for setting in Setting.allCases where setting != .admin {
@@ -84,75 +95,47 @@ struct ConfigurationFile: Hashable {
         }
     }
 
-    /// - Parameter last: the setting of the line before, which a list may follow.
-    private mutating func read(_ line: Substring, _ last: inout Setting?) throws(Problem) {
-        let content = Self.withoutComment(line)
-        guard let first = content.first(where: { !$0.isWhitespace }), content != "---" else { return }
-        if first == "-" {
-            guard last == .admin else { throw Problem("only admin can have a list") }
-            let item = try Self.value(content.drop(while: \.isWhitespace).dropFirst())
-            values[.admin] = [values[.admin] ?? "", item].filter { !$0.isEmpty }.joined(separator: ",")
-            return
-        }
-        guard !content.hasPrefix(" "), !content.hasPrefix("\t"),
-            let colon = content.indices.first(where: { content[$0] == ":" && content[content.index(after: $0)...].first ?? " " == " " })
-        else { throw Problem("this is not a setting", hint: "write one in each line, as in admin: https://kb1:8707") }
-        let name = String(content[..<colon])
-        guard let setting = Setting(rawValue: name) else { throw Self.unknown(name) }
-        guard values[setting] == nil else { throw Problem("\(name) is given twice") }
-        last = setting
-        let text = content[content.index(after: colon)...]
-        // A list may follow.
-        let value = setting == .admin && text.allSatisfy(\.isWhitespace) ? "" : try Self.value(text)
-        if setting == .tokenFile, value.count >= 32, value.allSatisfy(\.isHexDigit) { throw Self.tokenInside }
-        values[setting] = value
+    /// The items of a list get commas between them. Nil for other nested values.
+    private static func text(of node: YAMLNode, allowsList: Bool) -> String? {
+        if case .text(let text) = node.content { return text }
+        guard allowsList, case .list(let items) = node.content else { return nil }
+        let texts = items.compactMap { text(of: $0, allowsList: false) }
+        return texts.count == items.count ? texts.filter { !$0.isEmpty }.joined(separator: ",") : nil
     }
 
-    private static var tokenInside: Problem {
-        Problem("a token must not be in this file", hint: "write it to a file of its own, and name that file: token-file: PATH")
-    }
+    // MARK: - Files that are not quite YAML
 
-    private static func unknown(_ name: String) -> Problem {
-        if name == "token" { return tokenInside }
-        let names = Setting.allCases.map(\.rawValue)
-        return Problem(
-            "'\(name)' is not a setting\(Similarity.question(name, among: names))",
-            hint: "the settings are \(names.joined(separator: ", "))")
-    }
-
-    /// Without a comment and white space at the end. `#` begins a comment at the beginning, or after a space.
-    private static func withoutComment(_ line: Substring) -> Substring {
-        var isAfterSpace = true
-        var quote: Character?
-        var end = line.endIndex
-        for index in line.indices {
-            let character = line[index]
-            if character == "#", isAfterSpace, quote == nil {
-                end = index
-                break
+    /// Corrects what releases up to 0.6.0 have accepted: `---` anywhere, items with any spacing, items after a first address, and values
+    /// that need quotes.
+    private static func asYAML(_ text: String) -> [String] {
+        var lines: [String] = []
+        var firstAddress: (index: Int, value: String)?
+        for line in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) {
+            let (content, key) = (line.drop(while: \.isWhitespace), line.prefix { !$0.isWhitespace })
+            if key == "---" {
+                lines.append(String(line.dropFirst(key.count)))
+            } else if content.first == "-" {
+                if let first = firstAddress.take() {
+                    lines.replaceSubrange(first.index...first.index, with: ["admin:", "- \(first.value)"])
+                }
+                lines.append("- \(quotedIfPlain(content.dropFirst()))")
+            } else if key.last == ":", Setting(rawValue: String(key.dropLast())) != nil {
+                let value = quotedIfPlain(line.dropFirst(key.count))
+                firstAddress = key == "admin:" && !value.isEmpty && value.first != "#" ? (lines.count, value) : nil
+                lines.append("\(key) \(value)")
+            } else {
+                lines.append(String(line))
             }
-            if character == quote { quote = nil } else if quote == nil, isAfterSpace, "'\"".contains(character) { quote = character }
-            isAfterSpace = character.isWhitespace
         }
-        var content = line[..<end]
-        while content.last?.isWhitespace == true { content.removeLast() }
-        return content
+        return lines
     }
 
-    /// A value with or without quotes.
-    private static func value(_ text: Substring) throws(Problem) -> String {
-        let text = text.drop(while: \.isWhitespace)
-        guard let first = text.first else { throw Problem("a value is missing") }
-        if "'\"".contains(first) {
-            let inner = text.dropFirst().dropLast()
-            guard text.count > 1, text.last == first, !inner.contains(first), !inner.contains("\\") else {
-                throw Problem("the quotes cannot be read", hint: "leave them out")
-            }
-            return String(inner)
-        }
-        guard !"[]{}&*!|>%@`,?".contains(first) else {
-            throw Problem("a value cannot begin with '\(first)'", hint: "write several addresses as admin: URL,URL")
-        }
-        return String(text)
+    private static func quotedIfPlain(_ text: Substring) -> String {
+        var value = text.drop(while: \.isWhitespace)
+        guard let first = value.first, !"'\"#[{&*!|>%@`".contains(first) else { return String(value) }
+        // No comment begins between quotes inside the value.
+        if value.contains("#"), let match = value.prefixMatch(of: /(?:\s'[^']*'?|\s\x22[^\x22]*\x22?|\s(?!#)|\S)*/) { value = match.output }
+        while value.last?.isWhitespace == true { value.removeLast() }
+        return YAMLNode.quoted(String(value))
     }
 }

@@ -46,9 +46,11 @@ struct KnownClusters {
             ("token-file", cluster.tokenFile), ("tls-ca", cluster.authority), ("password-file", cluster.passwordFile),
             ("replica-password-file", cluster.replicaPasswordFile),
         ]
-        let lines = files.compactMap { key, file in file.map { "\(key): '\(TextFile.absolute($0))'\n" } }
+        let lines = files.compactMap { key, file in file.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))\n" } }
         let text = "admin: \(cluster.endpoints.joined(separator: ","))\n" + lines.joined()
         do throws(ToolError) {
+            // A path with a line end cannot be written.
+            _ = try ConfigurationFile(parsing: text, path: path, home: nil)
             guard try TextFile.read(path) != text else { return nil }
             try TextFile.makeFolder(folder, mode: 0o700)
             try TextFile.write(text, to: path, mode: 0o600)

@@ -3,7 +3,6 @@ import ClusterAPI
 import ClusterSetup
 import Common
 import Job
-import Synchronization
 
 struct ApplyCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -35,9 +34,6 @@ struct ApplyCommand: CtlCommand {
             """
     )
 
-    /// The nodes may have been started a moment ago.
-    private static let startTime = Duration.seconds(20)
-
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var confirmation: Confirmation
 
@@ -46,12 +42,6 @@ struct ApplyCommand: CtlCommand {
 
     @Flag(help: "Also remove the servers and users that are missing in these lists of the file.")
     var prune = false
-
-    private struct JSONResult: Encodable {
-        var changed: Bool
-        var changes: [String]
-        var warnings: [String]
-    }
 
     func run() async throws {
         try await exitAfter { () async throws(ToolError) in
@@ -74,40 +64,10 @@ struct ApplyCommand: CtlCommand {
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let cluster = try ClusterFile(reading: file)
-        try await waitForLeader(client)
-        let plan = try await ApplyPlan(cluster, client, prunes: prune, report: report)
-        let changes = plan.steps.flatMap(\.changes)
-        Confirmation.cluster.withLock { $0 = cluster.name }
-        guard try connection.dialogue(with: confirmation).allows(changes, warnings: plan.warnings) else {
-            return changes.isEmpty && !plan.isIncomplete ? .success : .degraded
-        }
-        for step in plan.steps {
-            do throws(ToolError) { try await step.perform() } catch {
-                var failure = error
-                failure.message = "\(step.changes[0].prefix { $0 != ":" }): \(error.message)"
-                failure.hint = [
-                    error.hint.map { $0.hasSuffix(".") ? $0 : $0 + "." }, "The changes before it are made; run the command again",
-                ].compactMap(\.self).joined(
-                    separator: " ")
-                throw failure
-            }
-        }
-        try print(result: JSONResult(changed: !changes.isEmpty, changes: changes, warnings: plan.warnings)) {
-            "\(cluster.name): "
-                + (changes.isEmpty ? "nothing was changed\n" : "\(Wording.count(UInt64(changes.count), "change", "changes")) made\n")
-        }
-        return plan.isIncomplete ? .degraded : .success
-    }
-
-    private func waitForLeader(_ client: AdminClient) async throws(ToolError) {
-        let end = ContinuousClock.now + Self.startTime
-        while true {
-            do throws(ToolError) {
-                // Nodes that have not answered at first may belong to another cluster.
-                if try await client.get("/v1/status").decoded(StatusAnswer.self).hasLeader { return try await client.identify(named: nil) }
-                throw ToolError(.unreachable, "the cluster has no leader", hint: "start a majority of its nodes")
-            } catch { guard error.isTemporary, .now < end else { throw error } }
-            try? await Task.sleep(for: .milliseconds(500))
-        }
+        var dialogue = connection.dialogue(with: confirmation)
+        dialogue.subject = cluster.name
+        let job = try await ApplyJob(cluster, client, prunes: prune, dialogue: dialogue)
+        try await job.run(in: dialogue)
+        return job.isIncomplete || dialogue.isDryRun && !job.changes.isEmpty ? .degraded : .success
     }
 }

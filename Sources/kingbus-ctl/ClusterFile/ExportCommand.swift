@@ -29,7 +29,7 @@ struct ExportCommand: CtlCommand {
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+        let status = try await client.call(API.status)
         try status.requireHandover(for: "export")
         guard let name = status.clusterName ?? name else {
             throw ToolError(.usage, "the cluster has no name", hint: "give one: kingbus-ctl export NAME")
@@ -39,10 +39,10 @@ struct ExportCommand: CtlCommand {
         let files = [("token-file", access.tokenFile), ("tls-ca", access.authority), ("password-file", access.passwordFile)]
         var lines = ["cluster: \(name)", "nodes: [\(client.endpoints.map(YAMLNode.quoted).joined(separator: ", "))]"]
         lines += files.compactMap { key, path in path.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))" } }
-        lines += Self.lines(try await client.get("/v1/retention").decoded(RetentionAnswer.self))
-        lines += Self.lines(try await client.get("/v1/servers").decoded(ServersAnswer.self))
-        lines += Self.lines(try await client.get("/v1/archive").decoded(ArchiveAnswer.self))
-        let users = try await client.get("/v1/users").decoded(UsersAnswer.self).users
+        lines += Self.lines(try await client.call(API.retention))
+        lines += Self.lines(try await client.call(API.servers))
+        lines += Self.lines(try await client.call(API.archive))
+        let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
         let text = lines.map { $0 + "\n" }.joined()
         try print(result: ["file": text]) { text }

@@ -40,20 +40,16 @@ struct DoctorCommand: CtlCommand {
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let mysql = try server.connect(logLevel: connection.logLevel)
-        let facts: ObservedServer
-        let account: String
-        do throws(ClientError) {
-            facts = try ObservedServer(of: mysql)
-            account = try mysql.query("SELECT CURRENT_USER()").text(row: 0, column: 0) ?? ""
-        } catch { throw ToolError(server: error) }
+        let session = MySQLSession(try server.connect(logLevel: connection.logLevel)) { error, _ in ToolError(server: error) }
+        let facts = try session.read(ObservedServer.init(of:))
+        let account = try session.value("SELECT CURRENT_USER()")
         let diagnosis = Diagnosis(of: facts, forFailover: failover)
         switch connection.output {
         case .json:
-            let result = JSONResult(server: mysql.endpoint, version: facts.version, findings: diagnosis.findings)
+            let result = JSONResult(server: session.endpoint, version: facts.version, findings: diagnosis.findings)
             StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
-            let title = "-- \(mysql.endpoint), version \(facts.version), user \(account)"
+            let title = "-- \(session.endpoint), version \(facts.version), user \(account)"
             let script = diagnosis.findings.isEmpty ? "-- nothing is to be done\n" : diagnosis.script
             StandardStreams.write(Array("\(title.onOneLine)\n\n\(script)".utf8))
         }

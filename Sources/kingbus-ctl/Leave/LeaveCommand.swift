@@ -40,12 +40,16 @@ struct LeaveCommand: CtlCommand {
     var printsSQL = false
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let job = LeaveJob(replicaUser: replicaUser, printsSQL: printsSQL, dialogue: connection.dialogue(with: confirmation)) {
-            () throws(ToolError) in
+        let dialogue = connection.dialogue(with: confirmation)
+        guard !printsSQL else {
+            dialogue.write(try await LeaveScript.text(client, replicaUser: replicaUser))
+            return .success
+        }
+        let job = try await LeaveJob(client, replicaUser: replicaUser) { () throws(ToolError) in
             try ReplicaLoginOptions.password(
                 file: replicaPasswordFile, prompt: "Password of \(replicaUser ?? "the replicas' user") at the primary: ")
         }
-        try await job.run(client)
+        try await job.run(in: dialogue)
         return .success
     }
 }

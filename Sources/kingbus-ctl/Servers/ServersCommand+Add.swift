@@ -80,11 +80,16 @@ extension ServersCommand {
             var addition = ServerAddition(
                 name: name, url: server.urls[0], password: try await password(for: server, client), priority: priority)
             addition.zone = zone
-            let join = ServerJoin(addition: addition, client: client, report: report)
-            guard let answer = clone ? try await copy(join) : try await add(join) else { return .success }
-            try await join.waitForSemiSync(after: answer)
-            try print(answer) { () throws(ToolError) in
-                let problems = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }?.problems ?? []
+            let dialogue = connection.dialogue(with: confirmation)
+            let answer: AdminClient.Reply<ServersAnswer>?
+            if clone {
+                answer = try await CloneJob(addition, logins: logins(for: addition), client, dialogue: dialogue).run(in: dialogue)
+            } else {
+                answer = try await AddServerJob(addition, client, dialogue: dialogue).run(in: dialogue)
+            }
+            guard let answer else { return .success }
+            try print(answer.raw) { () throws(ToolError) in
+                let problems = try answer.decoded().servers.first { $0.name == name }?.problems ?? []
                 return "\(name) is registered\n" + problems.map { "to do: \($0)\n" }.joined()
             }
             return .success
@@ -99,51 +104,26 @@ extension ServersCommand {
             guard !isGiven, let file = try ClusterAccess(connection).passwordFile else {
                 return try server.password(file: passwordFile, connection.logLevel)
             }
-            let registered = try await client.get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
+            let registered = try await client.call(API.servers).servers.first { $0.name == name }
             return registered?.url == server.urls[0] && !clone ? nil : try SecretFile.read(file)
         }
 
-        /// - Returns: nil after a dry run.
-        private func add(_ join: ServerJoin) async throws(ToolError) -> AdminClient.Answer? {
-            let status = try await join.client.get("/v1/status").decoded(StatusAnswer.self)
-            guard status.hasHandover else {
-                if confirmation.dryRun { try status.requireHandover(for: "--dry-run") }
-                let answer = try await join.client.post("/v1/servers", join.addition)
-                if try answer.decoded(ServersAnswer.self).primary.server == name { warn("all commits of \(name) wait for the cluster") }
-                return answer
-            }
-            let plan = try await join.plan()
-            let known = try await join.client.get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
-            // A script that gives a registered server new values must not change more than these.
-            guard known == nil || plan.needsPreparation || confirmation.yes || confirmation.dryRun || StandardStreams.canAsk else {
-                return try await join.client.post("/v1/servers", join.addition)
-            }
-            let changes = plan.changes + (confirmation.dryRun ? known?.differences(to: join.addition) ?? [] : [])
-            guard
-                try connection.dialogue(with: confirmation).allows(
-                    changes.map { "\(name): \($0)" }, warnings: plan.warnings, needsYes: plan.needsPreparation)
-            else { return nil }
-            return plan.changes.isEmpty ? try await join.client.post("/v1/servers", join.addition) : try await join.run()
-        }
-
-        /// - Returns: nil after a dry run.
-        private func copy(_ join: ServerJoin) async throws(ToolError) -> AdminClient.Answer? {
-            guard var url = try? MySQLURL(parsing: join.addition.url) else {
+        /// The users that `--clone` tries at the server, in this order.
+        private func logins(for addition: ServerAddition) throws(ToolError) -> [CloneCopy.Login] {
+            guard var url = try? MySQLURL(parsing: addition.url) else {
                 throw ToolError(.usage, "the URL has characters that cannot be used", hint: "write mysql://user@host:port")
             }
             // The leader would refuse these only after the copy.
             guard !name.isEmpty, name.first != ".", [name, zone ?? ""].allSatisfy(RegisteredServer.isName) else {
                 throw ToolError(.usage, "a name and a zone must have \(RegisteredServer.nameRule)")
             }
-            var logins = [CloneCopy.Login(url: url, password: join.addition.password.map { SecretBytes($0.utf8) })]
+            var logins = [CloneCopy.Login(url: url, password: addition.password.map { SecretBytes($0.utf8) })]
             if let login {
                 url.user = login
                 logins.insert(
                     .init(url: url, password: try Credentials(url, loginPasswordFile, logLevel: connection.logLevel).password), at: 0)
             }
-            return try await ServerClone(join: join, copy: CloneCopy(logins: logins, report: report)) { (changes) throws(ToolError) in
-                try connection.dialogue(with: confirmation).allows(changes, warnings: [])
-            }.run()
+            return logins
         }
     }
 }

@@ -9,14 +9,16 @@ extension NodeConfiguration {
     func logIgnoredUser(_ settings: ClusterSettings, _ sealer: Sealer, _ logger: Logger) {
         guard let (name, password) = replicaUser, !settings.users.isEmpty else { return }
         guard let user = settings.users.first(where: { $0.name == name }) else {
-            return logger.notice("--replica-user is ignored: the cluster has other users; add this one with kingbus-ctl users add \(name)")
+            return logger.notice(
+                "--replica-user is ignored: the cluster has other users; add this one with kingbus-ctl users add \(ShellText.word(name))")
         }
         // The password is empty if the option is not given.
         guard !password.isEmpty, let current = try? sealer.openVerifier(user.sealedVerifier, of: name),
             !current.accepts(password: password)
         else { return }
         logger.notice(
-            "--replica-password-file is ignored: the user '\(name)' has another password; change it with kingbus-ctl users passwd \(name)")
+            "--replica-password-file is ignored: the user '\(name)' has another password; change it with kingbus-ctl users passwd \(ShellText.word(name))"
+        )
     }
 
     /// Logs that the upstream's password in the options has no effect, if the cluster has stored another one.

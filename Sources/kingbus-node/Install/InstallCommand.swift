@@ -78,7 +78,8 @@ struct InstallCommand: ParsableCommand {
             try TextFile.write("# Options of kingbus-node, without their dashes.\n" + lines.joined(), to: options, mode: 0o644)
         }
         try giveToService(options)
-        let start = prefix == nil ? "sudo systemctl enable --now kingbus@\(bundle.cluster)" : "kingbus-node --config \(options)"
+        let start =
+            prefix == nil ? "sudo systemctl enable --now kingbus@\(bundle.cluster)" : "kingbus-node --config \(ShellText.word(options))"
         return "the node \(name) of \(bundle.cluster) is installed in \(folder)\n"
             + (present == nil ? "start it with: \(start)\n" : "only its certificate was replaced; a running node loads it by itself\n")
     }

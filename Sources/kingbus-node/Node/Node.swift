@@ -188,7 +188,7 @@ final class Node: Sendable {
             if accounts.isEmpty { try configuration.checkReplicaUser() }
             if let user = accounts.first(where: { $0.value.verifiers(at: UnixTime.now.seconds).contains(where: \.isEmptyPassword) })?.key {
                 throw NodeError(
-                    "--mysql-listen \(configuration.mysqlListen) is reachable from other machines, and the cluster's user '\(user)' has no password; listen on 127.0.0.1, and set one with kingbus-ctl users passwd \(user) (or --insecure)",
+                    "--mysql-listen \(configuration.mysqlListen) is reachable from other machines, and the cluster's user '\(user)' has no password; listen on 127.0.0.1, and set one with kingbus-ctl users passwd \(ShellText.word(user)) (or --insecure)",
                     exitCode: 64)
             }
         }

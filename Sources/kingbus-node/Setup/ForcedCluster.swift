@@ -29,7 +29,7 @@ struct ForcedCluster: Sendable {
         }
         guard recovered.formerMembers.isEmpty else {
             logger.notice(
-                "--force-new-cluster is ignored: it was carried out before, and the option can be removed. To do it again: kingbus-ctl recover --force-new-cluster \(log.directory)"
+                "--force-new-cluster is ignored: it was carried out before, and the option can be removed. To do it again: kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))"
             )
             return false
         }
@@ -37,7 +37,7 @@ struct ForcedCluster: Sendable {
         let running = try await running(others, log, state.clusterID)
         guard !Self.hasMajority(running, of: state.membership, with: recovered.identity) else {
             throw NodeError(
-                "--force-new-cluster is refused: the cluster has a majority, because \(running.map(\.name).joined(separator: " and ")) can be reached. Start the node without the option. If this is a copy of a member's data for another cluster, first run: kingbus-ctl recover --force-new-cluster \(log.directory)",
+                "--force-new-cluster is refused: the cluster has a majority, because \(running.map(\.name).joined(separator: " and ")) can be reached. Start the node without the option. If this is a copy of a member's data for another cluster, first run: kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))",
                 exitCode: 64)
         }
         do throws(LogError) { try log.forceNewCluster() } catch { throw NodeError("--force-new-cluster cannot be carried out: \(error)") }

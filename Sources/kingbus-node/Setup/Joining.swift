@@ -25,14 +25,14 @@ struct Joining: Sendable {
     ///
     /// - Throws: the reason for a refusal. The exit code is 77 if it does not help to ask again.
     func ask() async throws(NodeError) {
-        do throws(ClusterError) { try await request() } catch {
+        do throws(ToolError) { try await request() } catch {
             throw NodeError("this node cannot join the cluster: \(error)", exitCode: error.code == .notPermitted ? 77 : 1)
         }
     }
 
     /// Like ``ask()``, but throws the cluster's own error.
-    func request() async throws(ClusterError) {
-        try await send { client async throws(ClusterError) in try await client.post("/v1/members", addition) }
+    func request() async throws(ToolError) {
+        try await send { client async throws(ToolError) in try await client.post("/v1/members", addition) }
     }
 
     enum Finding: Hashable, Sendable {
@@ -49,8 +49,8 @@ struct Joining: Sendable {
         let emptyMessage = StartPhase.founding([], isShort: false).message
         var finding = Finding.noCluster
         for url in urls {
-            do throws(ClusterError) {
-                try await send { client async throws(ClusterError) in try await client.get("/v1/members", from: url) }
+            do throws(ToolError) {
+                try await send { client async throws(ToolError) in try await client.get("/v1/members", from: url) }
                 return .cluster
             } catch {
                 guard error.code == .unreachable else { return .cluster }
@@ -61,7 +61,7 @@ struct Joining: Sendable {
         return finding
     }
 
-    private func send(_ request: (AdminClient) async throws(ClusterError) -> AdminClient.Answer) async throws(ClusterError) {
+    private func send(_ request: (AdminClient) async throws(ToolError) -> AdminClient.Answer) async throws(ToolError) {
         _ = try await AdminClient.with(
             urls, token: token?.withBytes { String(decoding: $0, as: UTF8.self) }, authority: authority, tool: "kingbus-node",
             option: "--join", request)

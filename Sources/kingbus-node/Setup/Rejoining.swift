@@ -1,3 +1,4 @@
+import Common
 import ClusterAPI
 import Glibc
 import Logging
@@ -37,10 +38,10 @@ struct Rejoining: Service {
     private func askAgainAndAgain() async {
         var logged = ""
         while (try? await Task.sleep(for: Self.requestPause)) != nil {
-            do throws(ClusterError) { try await joining()?.request() } catch {
+            do throws(ToolError) { try await joining()?.request() } catch {
                 guard !hasLeader(), !Task.isCancelled else { return }
                 var problem = "there is no leader yet, and this node cannot join the cluster: \(error)"
-                let isRemoved = error.reason == MemberChange.notEmptyCode
+                let isRemoved = error.has(.notEmpty)
                 if isRemoved {
                     guard let reason = moveAside() else { return }
                     problem =

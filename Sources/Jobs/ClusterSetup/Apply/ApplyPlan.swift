@@ -8,17 +8,17 @@ import NodeBase
 import ObjectStore
 
 /// The differences between a cluster and its file, and the requests that end them. Making it changes nothing.
-package struct ApplyPlan {
-    package struct Step {
+struct ApplyPlan {
+    struct Step {
         /// What it changes, each as a line.
-        package var changes: [String]
-        package var perform: () async throws(ToolError) -> Void
+        var changes: [String]
+        var perform: () async throws(ToolError) -> Void
     }
 
-    package private(set) var steps: [Step] = []
-    package private(set) var warnings: [String] = []
+    private(set) var steps: [Step] = []
+    private(set) var warnings: [String] = []
     /// Whether a registered server could not be compared with the file.
-    package private(set) var isIncomplete: Bool = false
+    private(set) var isIncomplete: Bool = false
 
     private let file: ClusterFile
     private let client: AdminClient
@@ -26,11 +26,11 @@ package struct ApplyPlan {
     private let report: (String) -> Void
 
     /// The limit of the log and the archive come before the servers, whose commits then depend on them.
-    package init(_ file: ClusterFile, _ client: AdminClient, prunes: Bool, report: @escaping (String) -> Void) async throws(ToolError) {
+    init(_ file: ClusterFile, _ client: AdminClient, prunes: Bool, report: @escaping (String) -> Void) async throws(ToolError) {
         (self.file, self.client, self.prunes, self.report) = (file, client, prunes, report)
-        let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+        let status = try await client.call(API.status)
         try status.requireHandover(for: "apply")
-        let servers = try await client.get("/v1/servers").decoded(ServersAnswer.self)
+        let servers = try await client.call(API.servers)
         try planName(status, servers)
         try await planRetention(status)
         try await planUsers()
@@ -47,17 +47,17 @@ package struct ApplyPlan {
         guard status.clusterName != file.name else { return }
         let hint = "correct the keys cluster and nodes in the file"
         if let name = status.clusterName {
-            throw ToolError(.failure, "the nodes belong to \(name), and not to \(file.name)", hint: hint, apiCode: "other_cluster")
+            throw ToolError(.failure, "the nodes belong to \(name), and not to \(file.name)", hint: hint, apiCode: .otherCluster)
         }
         // Without a name, only its servers show that this is the right cluster.
         let urls = (file.servers ?? []).map(\.addition.url)
         guard servers.servers.isEmpty || servers.servers.contains(where: { urls.contains($0.url ?? "") }) else {
             throw ToolError(
                 .failure, "the nodes belong to a cluster without a name, and the file has none of its servers",
-                hint: "\(hint), or begin with the file that kingbus-ctl export writes", apiCode: "other_cluster")
+                hint: "\(hint), or begin with the file that kingbus-ctl export writes", apiCode: .otherCluster)
         }
         add(["give the cluster the name \(file.name)"]) { [client, file] () throws(ToolError) in
-            _ = try await client.put("/v1/cluster", ClusterNaming(name: file.name))
+            try await client.request(API.nameCluster, ClusterNaming(name: file.name))
         }
     }
 
@@ -68,7 +68,7 @@ package struct ApplyPlan {
     }
 
     private mutating func planRetention(_ status: StatusAnswer) async throws(ToolError) {
-        let (present, wanted) = (try await client.get("/v1/retention").decoded(RetentionAnswer.self), file.retention)
+        let (present, wanted) = (try await client.call(API.retention), file.retention)
         let changes = [
             Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, Wording.bytes),
             Self.difference("retain-age", present.retainAge, wanted.retainAge.map { $0.amount?.seconds }, Wording.age),
@@ -78,47 +78,46 @@ package struct ApplyPlan {
             warnings.append("the new limits purge \(purge.summary) on all nodes now")
         }
         if let limit = wanted.retainBytes?.amount?.count, limit != present.retainBytes {
-            let stored = try await client.get("/v1/segments").decoded([SegmentAnswer].self).reduce(0) { $0 + $1.bytes }
+            let stored = try await client.call(API.segments).reduce(0) { $0 + $1.bytes }
             let small = status.members.filter { $0.diskFreeBytes.map { $0 + stored < limit } == true }.map(\.name)
             if !small.isEmpty {
                 warnings.append(
                     "retain-bytes is more than the disk of \(Wording.list(small)) can take; all commits wait if the disks are full")
             }
         }
-        add(changes.map { "log: \($0)" }) { [client] () throws(ToolError) in _ = try await client.put("/v1/retention", wanted) }
+        add(changes.map { "log: \($0)" }) { [client] () throws(ToolError) in try await client.request(API.setRetention, wanted) }
     }
 
     private mutating func planUsers() async throws(ToolError) {
         guard let wanted = file.users else { return }
-        let (present, client) = (try await client.get("/v1/users").decoded(UsersAnswer.self).users, client)
+        let (present, client) = (try await client.call(API.users).users, client)
         for user in wanted {
             let (name, known) = (user.name, present.first { $0.name == user.name })
             if let password = try user.passwordFile.map(SecretFile.read) {
                 let addition = UserAddition(name: name, password: password)
                 do throws(ToolError) {
                     // For a user that exists, this request only compares the password.
-                    if known != nil { _ = try await client.post("/v1/users", addition) }
+                    if known != nil { try await client.request(API.addUser, addition) }
                 } catch {
-                    guard error.apiCode == "user_exists" else { throw error }
+                    guard error.has(.userExists) else { throw error }
                     add(["user \(name): set another password; the present one stops working"]) { () throws(ToolError) in
-                        _ = try await client.put("/v1/users", PasswordChange(name: name, password: password))
+                        try await client.request(API.changePassword, PasswordChange(name: name, password: password))
                     }
                 }
                 add(known == nil ? ["user \(name): add it"] : []) { () throws(ToolError) in
-                    _ = try await client.post("/v1/users", addition)
+                    try await client.request(API.addUser, addition)
                 }
             } else if known == nil {
                 throw ToolError(.usage, "the user \(name) is new, and needs a password-file")
             }
             add(user.definitions == known?.definitions ?? false ? [] : ["user \(name): definitions \(user.definitions ? "on" : "off")"]) {
                 () throws(ToolError) in
-                _ = try await client.put(
-                    "/v1/users/\(AdminClient.encoded(pathPart: name))/definitions", DefinitionsChange(enabled: user.definitions))
+                try await client.request(API.setDefinitions(name), DefinitionsChange(enabled: user.definitions))
             }
         }
         for user in present where !wanted.contains(where: { $0.name == user.name }) {
             planRemoval(of: "user \(user.name)") { () throws(ToolError) in
-                _ = try await client.delete("/v1/users/\(AdminClient.encoded(pathPart: user.name))")
+                try await client.request(API.removeUser(user.name))
             }
         }
     }
@@ -129,7 +128,7 @@ package struct ApplyPlan {
 
     private mutating func planArchive() async throws(ToolError) {
         guard let command = file.archive else { return }
-        let (present, wanted) = (try await client.get("/v1/archive").decoded(ArchiveAnswer.self), try await command.change(client))
+        let (present, wanted) = (try await client.call(API.archive), try await command.change(client))
         let url = wanted.url.flatMap { try? StoreURL(parsing: $0).description }
         let key = command.keyFile.flatMap { try? ArchiveKeys(file: $0).recipients.first }
         let changes = [
@@ -159,11 +158,11 @@ package struct ApplyPlan {
             do throws(ToolError) { plans.append((join, try await join.plan(asReplica: isFirst))) } catch {
                 var failure = error
                 failure.message = "\(addition.name): \(error.message)"
-                if error.apiCode == "access_denied" {
+                if error.has(.accessDenied) {
                     failure.hint =
                         "run user.sql at the primary and wait until each replica has it, or correct the password-file; an empty server needs servers add --clone"
                 }
-                if error.apiCode == "server_exists", let url = present.servers.first(where: { $0.name == addition.name })?.url,
+                if error.has(.serverExists), let url = present.servers.first(where: { $0.name == addition.name })?.url,
                     url != addition.url
                 {
                     failure.hint = "it is registered as \(url); if that is its successor, write that URL into the file"
@@ -183,7 +182,7 @@ package struct ApplyPlan {
             let changes = plan.changes + (present.servers.first { $0.name == name }?.differences(to: join.addition) ?? [])
             // The file may set the limit that the leader misses.
             let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
-            warnings += plan.warnings.filter { !hasLimit || !$0.contains("retention") }
+            warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
             add(changes.map { "\(name): \($0)" }) { () throws(ToolError) in try await join.waitForSemiSync(after: join.run()) }
         }
         let others = present.servers.filter { server in !wanted.contains { $0.addition.name == server.name } }
@@ -208,7 +207,7 @@ package struct ApplyPlan {
             let reason = found.isEmpty ? "no server of the file accepts" : "\(Wording.list(found.map { servers[$0].name })) accept"
             throw ToolError(
                 .failure, "the primary is not clear: \(reason) writes without replicating",
-                hint: "list one primary and its replicas; add an empty server later, with servers add --clone", apiCode: "no_primary")
+                hint: "list one primary and its replicas; add an empty server later, with servers add --clone", apiCode: .noPrimary)
         }
         // Find a server of another replica set, or with errant transactions, before the primary's commits depend on the cluster.
         let executed = servers.map { (try? GTIDSet(parsing: $0.plan.executedGTIDSet)) ?? GTIDSet() }
@@ -220,7 +219,7 @@ package struct ApplyPlan {
                 .failure, "\(server.name) has transactions that \(servers[found[0]].name) does not have: \(surplus.brief)",
                 hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "
                     + "transactions change no data, an empty transaction with each of their GTIDs at the primary is enough",
-                apiCode: "own_transactions")
+                apiCode: .ownTransactions)
         }
         return found[0]
     }
@@ -238,10 +237,10 @@ package struct ApplyPlan {
             wanted.enableEvents.flatMap { $0 == old.enableEvents ? nil : "enable-events \($0)" },
             wanted.crossZones.flatMap { $0 == old.crossZones ? nil : "cross-zones \($0)" },
         ].compactMap(\.self)
-        add(changes.map { "failover: \($0)" }) { () throws(ToolError) in _ = try await client.put("/v1/failover/settings", wanted) }
+        add(changes.map { "failover: \($0)" }) { () throws(ToolError) in try await client.request(API.setFailoverSettings, wanted) }
         guard let isAutomatic = file.isAutomatic, isAutomatic != present.automatic else { return }
         add(["failover: \(isAutomatic ? "replace a primary that fails automatically" : "only on request")"]) { () throws(ToolError) in
-            _ = try await client.put("/v1/failover", FailoverChange(automatic: isAutomatic))
+            try await client.request(API.setFailover, FailoverChange(automatic: isAutomatic))
         }
     }
 }

@@ -1,36 +1,36 @@
-/// A value of the simple YAML that a cluster's file has: mappings and lists, as blocks or in braces and brackets, and values with or without
+/// A value of the simple YAML that a cluster's file and ctl.yaml have: mappings and lists, as blocks or in braces and brackets, and values with or without
 /// quotes. Anchors, tags and values of several lines are errors.
 ///
 /// A library for all of YAML needs Foundation with its 40 MB of data, and would make the start of every command slower.
 package struct YAMLNode: Hashable {
-    indirect enum Content: Hashable {
+    package indirect enum Content: Hashable {
         /// Empty if the value is left out.
         case text(String)
         case list([YAMLNode])
         case mapping([Entry])
     }
 
-    struct Entry: Hashable {
-        var key: String
+    package struct Entry: Hashable {
+        package var key: String
         /// Its line is that of the key.
-        var value: YAMLNode
+        package var value: YAMLNode
     }
 
     /// What is wrong, and where. It never contains a value, which may be a secret.
-    struct Problem: Error, Hashable {
+    package struct Problem: Error, Hashable {
         /// Counts from 1.
-        var line: Int
-        var reason: String
+        package var line: Int
+        package var reason: String
 
-        init(_ line: Int, _ reason: String) { (self.line, self.reason) = (line, reason) }
+        package init(_ line: Int, _ reason: String) { (self.line, self.reason) = (line, reason) }
     }
 
-    var content: Content
-    var line: Int
+    package var content: Content
+    package var line: Int
 
     init(_ content: Content, line: Int) { (self.content, self.line) = (content, line) }
 
-    init(parsing text: String) throws(Problem) {
+    package init(parsing text: String) throws(Problem) {
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         var parser = YAMLParser(characters: Array(lines.joined(separator: "\n") + "\n"))
         self = try parser.document()

@@ -5,7 +5,7 @@ import MySQLClient
 import MySQLWire
 
 /// `attach`: checks that a server can replicate from the nodes, and prints or runs the statements for that.
-package struct AttachJob {
+package struct AttachJob: PlannedJob {
     private static let pollInterval = Duration.milliseconds(200)
     /// How long to wait until the cluster has received the transactions that the server received earlier from the primary.
     private static let arrivalTime = Duration.seconds(5)
@@ -23,52 +23,73 @@ package struct AttachJob {
         @Nullable var source: String?
     }
 
-    /// The user that the server logs in as at the nodes.
-    let user: String
-    /// Whether the statements are run.
-    let isRun: Bool
-    let dialogue: Dialogue
-    /// Returns the password of ``user``, and may ask for it.
-    let readPassword: () throws(ToolError) -> String
+    private let session: MySQLSession
+    private let attachment: Attachment
+    private let user: String
+    private let readPassword: () throws(ToolError) -> String
 
-    package init(user: String, isRun: Bool, dialogue: Dialogue, readPassword: @escaping () throws(ToolError) -> String) {
+    /// With … for the password.
+    private var shownStatements: [String] { attachment.statements(user: user, password: nil) }
+
+    /// In a dry run, the user may run the statements by hand. So a server that would skip transactions gets only a warning.
+    ///
+    /// - Parameters:
+    ///   - user: the user that the server logs in as at the nodes.
+    ///   - readPassword: returns that user's password, and may ask for it.
+    /// - Throws: if the server cannot replicate from the cluster.
+    package init(
+        _ connection: MySQLConnection, _ client: AdminClient, user: String, dialogue: Dialogue,
+        readPassword: @escaping () throws(ToolError) -> String
+    ) async throws(ToolError) {
+        let session = MySQLSession(connection) { error, _ in ToolError(server: error) }
+        let attachment = try await Self.attachment(of: session.read(ReplicaServer.init(of:)), client)
+        try attachment.check()
+        guard let address = HostPort(parsing: session.endpoint), !attachment.nodes.isEmpty else {
+            throw ToolError(.failure, "no node's MySQL port is known")
+        }
+        for warning in attachment.warnings(host: address) { dialogue.warn(warning) }
+        try await Self.checkLoss(attachment, client, dialogue)
+        self.session = session
+        self.attachment = attachment
         self.user = user
-        self.isRun = isRun
-        self.dialogue = dialogue
         self.readPassword = readPassword
     }
 
-    package func run(on mysql: MySQLConnection, _ client: AdminClient) async throws(ToolError) {
-        let attachment = try await attachment(of: mysql, client)
-        try attachment.check()
-        guard let address = HostPort(parsing: mysql.endpoint), !attachment.nodes.isEmpty else {
-            throw ToolError(.failure, "no node's MySQL port is known")
+    /// A dry run prints the statements as a script.
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard !dialogue.isDryRun else {
+            try dialogue.print(result: result(source: nil)) { shownStatements.map { $0 + ";\n" }.joined() }
+            return false
         }
-        for warning in attachment.warnings(host: address) {
-            dialogue.warn(warning)
-        }
-        try await checkLoss(attachment, client)
-        let source = isRun ? try await attach(attachment, mysql) : nil
-        let statements = attachment.statements(user: user, password: nil)
-        let result = JSONResult(
-            server: mysql.endpoint, statements: statements, replicating: source != nil, source: source.map { "\($0)" })
-        let text =
-            source.map { "\(mysql.endpoint) replicates from the cluster, now from \($0)\n" }
-            ?? (isRun
-                ? "\(mysql.endpoint) has the settings for replication from the cluster\n" : statements.map { $0 + ";\n" }.joined())
-        try dialogue.print(result: result) { text }
+        guard dialogue.canAsk, !dialogue.isConfirmed else { return true }
+        return try dialogue.allows(shownStatements.map { "\(session.endpoint): \($0)" }, warnings: [])
     }
+
+    package func perform(in dialogue: Dialogue) async throws(ToolError) {
+        try runStatements(dialogue)
+        let source = attachment.getsOnlySettings ? nil : try await waitUntilReplicating()
+        try dialogue.print(result: result(source: source)) {
+            source.map { "\(session.endpoint) replicates from the cluster, now from \($0)\n" }
+                ?? "\(session.endpoint) has the settings for replication from the cluster\n"
+        }
+    }
+
+    private func result(source: HostPort?) -> JSONResult {
+        JSONResult(server: session.endpoint, statements: shownStatements, replicating: source != nil, source: source.map { "\($0)" })
+    }
+
+    // MARK: - Planning
 
     /// MySQL ignores events with its own `server_id`. If the server was restored from an old copy, it would never get back the transactions
     /// that it or its predecessor committed after the copy, and there would be no error.
-    private func checkLoss(_ attachment: Attachment, _ client: AdminClient) async throws(ToolError) {
+    private static func checkLoss(_ attachment: Attachment, _ client: AdminClient, _ dialogue: Dialogue) async throws(ToolError) {
         guard !attachment.getsOnlySettings else { return }
         let (facts, own) = (attachment.replica.facts, try attachment.lost())
         let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
         let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ToolError) in
             do throws(ToolError) { return try await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction } catch {
                 // Nodes before 0.5.0 cannot search their log.
-                guard ["gtid_purged", "gtid_unknown", "not_found"].contains(error.apiCode) else { throw error }
+                guard error.has(.gtidPurged, .gtidUnknown, .notFound) else { throw error }
                 return nil
             }
         }
@@ -80,64 +101,60 @@ package struct AttachJob {
         let hint =
             "copy the data again from another replica, as kingbus-ctl servers add --clone does; or change server_id before the server "
             + "replicates, and run the statements by hand"
-        guard !isRun else { throw ToolError(.failure, reason, hint: hint) }
+        guard dialogue.isDryRun else { throw ToolError(.failure, reason, hint: hint) }
         dialogue.warn("\(reason); \(hint)")
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the
     /// cluster.
-    private func attachment(of mysql: MySQLConnection, _ client: AdminClient) async throws(ToolError) -> Attachment {
-        let replica: ReplicaServer
-        do throws(ClientError) { replica = try ReplicaServer(of: mysql) } catch { throw ToolError(server: error) }
-        let deadline = ContinuousClock.now + Self.arrivalTime
+    private static func attachment(of replica: ReplicaServer, _ client: AdminClient) async throws(ToolError) -> Attachment {
+        let deadline = Deadline(after: arrivalTime, pollingEvery: pollInterval)
         while true {
-            var attachment = Attachment(replica: replica, status: try await client.get("/v1/status").decoded())
+            var attachment = Attachment(replica: replica, status: try await client.call(API.status))
             if attachment.status.hasServers {
-                let answer = try await client.get("/v1/servers").decoded(ServersAnswer.self)
+                let answer = try await client.call(API.servers)
                 attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
                 attachment.primary = answer.primary.server
             }
             let unknown = try attachment.unknown()
-            if attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn || .now >= deadline { return attachment }
-            // If the task is cancelled, the next request reports it.
-            try? await Task.sleep(for: Self.pollInterval)
+            if attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn { return attachment }
+            guard await deadline.pause() else { return attachment }
         }
     }
 
     // MARK: - Running the statements
 
-    /// - Returns: the node that the server reads from; nil if it only gets the settings.
-    private func attach(_ attachment: Attachment, _ mysql: MySQLConnection) async throws(ToolError) -> HostPort? {
+    private func runStatements(_ dialogue: Dialogue) throws(ToolError) {
         let password = try readPassword()
-        if let zone = try tryLogin(at: attachment.nodes, password)?.upstreamSystemTimeZone(),
-            let own = (try? mysql.query("SELECT @@GLOBAL.system_time_zone"))?.text(row: 0, column: 0), !SystemTimeZone.mayBeSame(own, zone)
+        if let zone = try tryLogin(password, dialogue)?.upstreamSystemTimeZone(),
+            let own = (try? session.query("SELECT @@GLOBAL.system_time_zone"))?.text(row: 0, column: 0),
+            !SystemTimeZone.mayBeSame(own, zone)
         {
             dialogue.warn(
-                "the machine of \(mysql.endpoint) is in the time zone \(own), and the primary's in \(zone); with time_zone=SYSTEM on the"
+                "the machine of \(session.endpoint) is in the time zone \(own), and the primary's in \(zone); with time_zone=SYSTEM on the"
                     + " primary, a statement such as ALTER TABLE can give other values there; start its mysqld with the primary's zone in TZ"
             )
         }
         for statement in attachment.statements(user: user, password: password) {
-            do throws(ClientError) { try mysql.query(statement) } catch {
-                throw ToolError(.failure, error.failure(of: statement) + resume(attachment, mysql), hint: error.hint)
+            do throws(ClientError) { try session.connection.query(statement) } catch {
+                throw ToolError(.failure, error.failure(of: statement) + resume(), hint: error.hint)
             }
         }
-        return attachment.getsOnlySettings ? nil : try await waitUntilReplicating(mysql, attachment)
     }
 
     /// Starts the replication again that ran before the statements.
     ///
     /// - Returns: the end of the error message, which says whether it runs.
-    private func resume(_ attachment: Attachment, _ mysql: MySQLConnection) -> String {
+    private func resume() -> String {
         guard let statement = attachment.resumption else { return "" }
-        return (try? mysql.query(statement)) == nil ? "; its replication may be stopped: run \(statement) there" : "; it replicates again"
+        return (try? session.query(statement)) == nil ? "; its replication may be stopped: run \(statement) there" : "; it replicates again"
     }
 
     /// Checks the password before the server's replication is stopped. Nodes that cannot be reached from here are left out.
     ///
     /// - Returns: the connection to a node; nil if there is none.
-    private func tryLogin(at nodes: [HostPort], _ password: String) throws(ToolError) -> MySQLConnection? {
-        for node in nodes {
+    private func tryLogin(_ password: String, _ dialogue: Dialogue) throws(ToolError) -> MySQLConnection? {
+        for node in attachment.nodes {
             guard var url = try? MySQLURL(parsing: "mysql://\(node)") else { continue }
             url.user = user
             var options = MySQLConnection.Options()
@@ -162,14 +179,14 @@ package struct AttachJob {
     }
 
     /// Waits until the server has applied what the cluster has. The first transactions show whether the server's data fit them.
-    private func waitUntilReplicating(_ mysql: MySQLConnection, _ attachment: Attachment) async throws(ToolError) -> HostPort {
+    private func waitUntilReplicating() async throws(ToolError) -> HostPort {
         var facts = attachment.replica.facts
         let wanted = try attachment.executed
-        let deadline = ContinuousClock.now + Self.startTime
+        let deadline = Deadline(after: Self.startTime, pollingEvery: Self.pollInterval)
         var replicatingSince: ContinuousClock.Instant?
         while true {
-            do throws(ClientError) { try facts.refresh(over: mysql) } catch { throw ToolError(server: error) }
-            guard let state = facts.channel else { throw ToolError(.failure, "\(mysql.endpoint): the server does not replicate") }
+            do throws(ClientError) { try facts.refresh(over: session.connection) } catch { throw session.error(for: error) }
+            guard let state = facts.channel else { throw ToolError(.failure, "\(session.endpoint): the server does not replicate") }
             // One successful check is not enough: the node may still refuse to send the transactions that the server requests.
             if let since = replicatingSince, state.isConnected, state.isApplying,
                 wanted.isSubset(of: facts.executed) || .now >= since + Self.trialTime
@@ -179,24 +196,24 @@ package struct AttachJob {
             replicatingSince = state.isConnected && state.isApplying ? replicatingSince ?? .now : nil
             if !state.applierError.isEmpty, !state.isApplying {
                 throw ToolError(
-                    .failure, "\(mysql.endpoint) cannot apply a transaction: \(mysql.workerFailure(on: "")?.message ?? state.applierError)",
+                    .failure,
+                    "\(session.endpoint) cannot apply a transaction: \(session.connection.workerFailure(on: "")?.message ?? state.applierError)",
                     hint: attachment.replica.hintForStoppedApplier)
             }
             if state.receiverErrorCode == .accessDenied {
-                throw ToolError(.notPermitted, "\(mysql.endpoint) is refused: \(state.receiverError)")
+                throw ToolError(.notPermitted, "\(session.endpoint) is refused: \(state.receiverError)")
             }
             if state.receiverErrorCode == .secureTransportRequired {
                 throw ToolError(
-                    .notPermitted, "\(mysql.endpoint) is refused, because the nodes require TLS",
+                    .notPermitted, "\(session.endpoint) is refused, because the nodes require TLS",
                     hint: "run this command again, which then switches TLS on there")
             }
-            guard .now < deadline else {
+            guard await deadline.pause() else {
                 throw ToolError(
                     .timedOut,
-                    "\(mysql.endpoint) does not replicate yet: \(state.receiverError.isEmpty ? "it is still connecting" : state.receiverError)",
+                    "\(session.endpoint) does not replicate yet: \(state.receiverError.isEmpty ? "it is still connecting" : state.receiverError)",
                     hint: "it keeps trying; SHOW REPLICA STATUS shows the state")
             }
-            try? await Task.sleep(for: Self.pollInterval)
         }
     }
 }

@@ -160,10 +160,7 @@ struct Attachment {
     private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes) }
 
     /// The statement that switches TLS on.
-    private var tlsStatement: String {
-        ReplicationWords(of: replica.facts.release).hasSource
-            ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1" : "CHANGE MASTER TO MASTER_SSL=1"
-    }
+    private var tlsStatement: String { ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"]) }
 
     /// The statements that attach it, without semicolons.
     ///

@@ -19,11 +19,11 @@ package struct CloneCopy {
             self.password = password
         }
 
-        func connect(waiting time: Duration = .seconds(60)) throws(ClientError) -> MySQLConnection {
+        func connect(waiting time: Duration = .seconds(60)) throws(ClientError) -> MySQLSession {
             var options = MySQLConnection.Options()
             options.answerTimeoutMilliseconds = UInt64(time / .milliseconds(1))
             (options.linkTimeoutMilliseconds, options.programName) = (60_000, "kingbus-ctl")
-            return try MySQLConnection(to: url, password: password, options: options)
+            return MySQLSession(try MySQLConnection(to: url, password: password, options: options)) { error, _ in ToolError(server: error) }
         }
     }
 
@@ -47,25 +47,20 @@ package struct CloneCopy {
     let logins: [Login]
     let report: (String) -> Void
 
-    package init(logins: [Login], report: @escaping (String) -> Void) {
-        self.logins = logins
-        self.report = report
-    }
-
     /// The first login that the server accepts.
-    func connect() throws(ClientError) -> (connection: MySQLConnection, login: Login) {
+    func connect() throws(ClientError) -> (session: MySQLSession, login: Login) {
         do throws(ClientError) { return (try logins[0].connect(), logins[0]) } catch {
-            guard case .refused = error.code, let other = logins.dropFirst().first, let connection = try? other.connect() else {
+            guard case .refused = error.code, let other = logins.dropFirst().first, let session = try? other.connect() else {
                 throw error
             }
-            return (connection, other)
+            return (session, other)
         }
     }
 
-    static func state(at connection: MySQLConnection) throws(ClientError) -> State {
+    static func state(at session: MySQLSession) throws(ClientError) -> State {
         let rows: ResultSet
         do throws(ClientError) {
-            rows = try connection.query(
+            rows = try session.connection.query(
                 """
                 SELECT s.STATE, s.ERROR_MESSAGE, v.VARIABLE_SOURCE, (SELECT SUM(DATA) FROM performance_schema.clone_progress), \
                 (SELECT SUM(ESTIMATE) FROM performance_schema.clone_progress), s.GTID_EXECUTED, @@GLOBAL.gtid_executed \
@@ -96,8 +91,8 @@ package struct CloneCopy {
     func run(at recipient: CloneSubject, from donor: Login, plugins: [ServerPlugin]) async throws(ToolError) {
         let (facts, address) = (recipient.facts, HostPort(host: donor.url.host, port: donor.url.port))
         let missing = plugins.filter { plugin in !recipient.plugins.contains { $0.name == plugin.name } }
-        let (connection, login): (MySQLConnection, Login)
-        do throws(ClientError) { (connection, login) = try connect() } catch { throw ToolError(server: error) }
+        let (session, login): (MySQLSession, Login)
+        do throws(ClientError) { (session, login) = try connect() } catch { throw ToolError(server: error) }
         // The copy brings the donor's channel. It must not start before the leader has checked the server, and no client may write there.
         var statements = facts.isReplicating ? ["STOP REPLICA"] : []
         // It would refuse plugins, and the deletion of its tables. `read_only` stays on.
@@ -115,16 +110,16 @@ package struct CloneCopy {
         let clone =
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
             + SQLText.quoted(password) + (donor.url.sslMode == .preferred || donor.url.sslMode == .disabled ? "" : " REQUIRE SSL")
-        do throws(ClientError) {
-            try connection.use(.standard)
-            for statement in statements { try connection.query(statement) }
+        do throws(ToolError) {
+            try session.use(.standard)
+            for statement in statements { try session.query(statement) }
         } catch { throw failure(error.reason, of: recipient) }
         let end = Ending()
         WorkerThread {
             do throws(ClientError) {
                 let session = try login.connect(waiting: .seconds(30 * 86_400))
-                try session.use(.standard)
-                try session.query(clone)
+                try session.connection.use(.standard)
+                try session.connection.query(clone)
                 end.result.withLock { $0 = .some(nil) }
             } catch { end.result.withLock { $0 = error } }
         }.detach()
@@ -132,11 +127,11 @@ package struct CloneCopy {
         while true {
             try? await Task.sleep(for: .milliseconds(200))
             guard let error = end.result.withLock({ $0 }) else {
-                if .now > reportAt, let state = try? Self.state(at: connection) { reportAt = report(state) }
+                if .now > reportAt, let state = try? Self.state(at: session) { reportAt = report(state) }
                 continue
             }
             if error?.code == .server(Self.noRestart) {
-                report("the copy is complete, and nothing starts MySQL again at \(connection.endpoint); start it now")
+                report("the copy is complete, and nothing starts MySQL again at \(session.endpoint); start it now")
             } else if let error, error.code != .closed, error.code != .unreachable, error.code != .silent {
                 throw failure(error.failure(of: clone), of: recipient)
             }
@@ -157,16 +152,17 @@ package struct CloneCopy {
 
     /// Waits until the server runs with the copy.
     func wait() async throws(ToolError) {
-        var (end, reportAt) = (ContinuousClock.now + Self.restartTime, ContinuousClock.now + .seconds(10))
+        var deadline = Deadline(after: Self.restartTime, pollingEvery: .milliseconds(500))
+        var reportAt = ContinuousClock.now + .seconds(10)
         var reason = "it does not answer"
-        while .now < end {
+        repeat {
             do throws(ClientError) {
-                switch try Self.state(at: try connect().connection) {
+                switch try Self.state(at: try connect().session) {
                 case .complete: return
                 case .failed(let message): throw ClientError(.unsupported, at: "", message)
                 case .none: throw ClientError(.unsupported, at: "", "it has restarted without the copy")
                 case let state:
-                    end = .now + Self.restartTime
+                    deadline.restart()
                     if .now > reportAt { reportAt = report(state) }
                 }
             } catch {
@@ -175,8 +171,7 @@ package struct CloneCopy {
                 }
                 reason = error.reason
             }
-            try? await Task.sleep(for: .milliseconds(500))
-        }
+        } while await deadline.pause()
         throw ToolError(.timedOut, "the server has not started with the copy: \(reason)", hint: "start it, and run the command again")
     }
 
@@ -184,8 +179,8 @@ package struct CloneCopy {
     private func failure(_ reason: String, of recipient: CloneSubject) -> ToolError {
         let facts = recipient.facts
         let hint = "correct that, and run the command again"
-        guard let connection = try? connect().connection, let now = try? CloneSubject(of: connection),
-            (try? connection.query(
+        guard let session = try? connect().session, let now = try? CloneSubject(of: session.connection),
+            (try? session.query(
                 "SELECT 1 FROM performance_schema.clone_progress WHERE STAGE = 'DROP DATA' AND STATE <> 'Not Started' AND "
                     + "BEGIN_TIME > (SELECT SET_TIME FROM performance_schema.variables_info WHERE VARIABLE_NAME = '\(Self.marker)')"))?.rows
                 .isEmpty != false,
@@ -199,11 +194,8 @@ package struct CloneCopy {
         statements += recipient.plugins.filter { !now.plugins.contains($0) }.map(\.installation)
         if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = ON") }
         if facts.isReplicating { statements.append("START REPLICA") }
-        for statement in statements { _ = try? connection.query(statement) }
+        for statement in statements { _ = try? session.query(statement) }
         return ToolError(
-            .failure, "the copy has failed, and the server has its data: \(reason)", hint: hint, apiCode: Self.unchangedReason)
+            .failure, "the copy has failed, and the server has its data: \(reason)", hint: hint, apiCode: .notCopied)
     }
-
-    /// The code of an error after which the recipient is as it was.
-    static let unchangedReason = "not_copied"
 }

@@ -9,8 +9,6 @@ import NodeBase
 ///
 /// `CLONE INSTANCE` asks nothing before it deletes the data. So the checks here are the only ones.
 struct CloneSubject {
-    private static let systemDatabases = ["mysql", "sys", "performance_schema", "information_schema"]
-
     var replica: ReplicaServer
     var plugins: [ServerPlugin] = []
     /// Without the server's own ones.
@@ -28,38 +26,38 @@ struct CloneSubject {
     ///   - name: the name that it is to have.
     ///   - address: `host:port`, as in its URL.
     func refusal(asRecipient name: String, at address: String, _ servers: ServersAnswer, _ status: StatusAnswer) -> ToolError? {
-        func refuse(_ code: String, _ reason: String, _ hint: String) -> ToolError {
+        func refuse(_ code: APIErrorCode, _ reason: String, _ hint: String) -> ToolError {
             ToolError(.failure, "\(address) gets no copy: \(reason)", hint: hint, apiCode: code)
         }
         let (same, named) = (servers.servers.first { $0.serverUUID == facts.serverUUID }, servers.servers.first { $0.name == name })
         guard let primary = servers.primary.server, servers.primary.step == .open else {
-            return refuse("no_primary", "no server is the primary", "register the primary first, or wait until it has been replaced")
+            return refuse(.noPrimary, "no server is the primary", "register the primary first, or wait until it has been replaced")
         }
         if name == primary || same?.name == primary {
-            return refuse("is_primary", "\(primary) is the primary", "make another server the primary first: kingbus-ctl failover")
+            return refuse(.isPrimary, "\(primary) is the primary", "make another server the primary first: kingbus-ctl failover")
         }
         if let other = servers.servers.first(where: { $0.name != name && ($0.serverUUID == facts.serverUUID || $0.address == address) }) {
-            return refuse("server_exists", "it is registered as \(other.name)", "use that name")
+            return refuse(.serverExists, "it is registered as \(other.name)", "use that name")
         }
         if let named, same == nil, named.address != address, !named.reachedBy.isEmpty {
-            return refuse("server_exists", "\(name) is another server, which answers at \(named.address)", "choose another name")
+            return refuse(.serverExists, "\(name) is another server, which answers at \(named.address)", "choose another name")
         }
         if let use = otherUse(among: servers.servers.map(\.serverUUID) + [status.serverUUID ?? ""], isRegistered: same != nil, status) {
-            return refuse("in_use", use, "check the address; if the server is no longer needed there, end that first")
+            return refuse(.inUse, use, "check the address; if the server is no longer needed there, end that first")
         }
         // Its clients may connect only now and then.
         if !facts.isReadOnly, !databases.isEmpty, case let own = surplus(status), !own.isEmpty {
             return refuse(
-                "in_use", "it accepts writes, and has transactions that the cluster does not have: \(own.brief)",
+                .inUse, "it accepts writes, and has transactions that the cluster does not have: \(own.brief)",
                 "check the address; if nobody needs its data, run there: SET GLOBAL read_only = ON")
         }
         let others = status.replicas.filter { $0.serverUUID != nil && $0.serverUUID != facts.serverUUID }.map(\.serverID)
         if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {
-            return refuse("server_settings", "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
+            return refuse(.serverSettings, "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
         }
         if let delay = facts.channel?.delaySeconds, delay > 0 {
             return refuse(
-                "server_settings", "the copy would remove its delay of \(delay) s",
+                .serverSettings, "the copy would remove its delay of \(delay) s",
                 "stop its replication, and set SOURCE_DELAY=0 there; set the delay again after the copy")
         }
         let privileges = [
@@ -67,7 +65,7 @@ struct CloneSubject {
         ]
         if let grants = facts.grants, case let missing = privileges.filter({ !grants.has($0) }), !missing.isEmpty {
             return refuse(
-                "access_denied", "\(grants.account) lacks \(missing.joined(separator: ", "))", "name an administrator with --login")
+                .accessDenied, "\(grants.account) lacks \(missing.joined(separator: ", "))", "name an administrator with --login")
         }
         return nil
     }
@@ -104,7 +102,7 @@ struct CloneSubject {
         guard !obstacles.isEmpty else { return nil }
         return ToolError(
             .failure, "the server gets no copy, because it could not be registered: \(obstacles.problems)", hint: obstacles.hint(at: nil),
-            apiCode: "server_settings")
+            apiCode: .serverSettings)
     }
 
     // MARK: - The donor
@@ -125,27 +123,26 @@ struct CloneSubject {
         return replicas.first { $0.name != servers.next } ?? replicas.first ?? fitting.first { $0.role == .primary }
     }
 
-    /// Why this server cannot give a complete copy; nil if it can.
-    func refusal(asDonor name: String, over connection: MySQLConnection) throws(ClientError) -> ToolError? {
+    /// - Throws: unless this server can give a complete copy.
+    func check(asDonor name: String, in session: MySQLSession) throws(ToolError) {
         if let grants = facts.grants, let grant = grants.statement(for: ["BACKUP_ADMIN"]) ?? grants.statementToSeeAllTables {
-            return ToolError(
+            throw ToolError(
                 .notPermitted, "\(name) cannot give a copy: its user lacks a privilege", hint: "run on the primary: \(grant)",
-                apiCode: "access_denied")
+                apiCode: .accessDenied)
         }
-        let rows = try connection.query(
+        let rows = try session.rows(
             "SELECT table_schema, table_name, engine FROM information_schema.tables WHERE table_type = 'BASE TABLE' "
                 + "AND engine NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED') "
-                + "AND table_schema NOT IN (\(Self.systemDatabases.map(SQLText.quoted).joined(separator: ", ")))")
+                + "AND table_schema NOT IN (\(SQLText.list(SQLText.systemDatabases)))")
         var lost: [String] = []
-        for row in rows.rows.indices {
-            let parts = (0..<3).map { rows.text(row: row, column: $0) ?? "" }
-            let query = "SELECT 1 FROM \(SQLText.identifier(parts[0])).\(SQLText.identifier(parts[1])) LIMIT 1"
-            if try !connection.query(query).rows.isEmpty { lost.append("\(parts[0]).\(parts[1]) (\(parts[2]))") }
+        for row in rows {
+            let table = TableName(database: row[0], table: row[1])
+            if try !session.rows("SELECT 1 FROM \(table.quoted) LIMIT 1").isEmpty { lost.append("\(row[0]).\(row[1]) (\(row[2]))") }
         }
-        guard !lost.isEmpty else { return nil }
-        return ToolError(
+        guard !lost.isEmpty else { return }
+        throw ToolError(
             .failure, "\(name) cannot give a copy, because these tables would arrive empty: \(Wording.list(lost))",
-            hint: "change them with ALTER TABLE … ENGINE=InnoDB on the primary, or load a backup instead", apiCode: "not_innodb")
+            hint: "change them with ALTER TABLE … ENGINE=InnoDB on the primary, or load a backup instead", apiCode: .notInnodb)
     }
 }
 
@@ -159,7 +156,7 @@ extension CloneSubject {
         replica = try ReplicaServer(facts, over: connection)
         plugins = try ServerPlugin.active(at: connection)
         let names = try connection.query("SHOW DATABASES")
-        databases = names.rows.indices.compactMap { names.text(row: $0, column: 0) }.filter { !Self.systemDatabases.contains($0) }
+        databases = names.rows.indices.compactMap { names.text(row: $0, column: 0) }.filter { !SQLText.systemDatabases.contains($0) }
         let sessions = try connection.query("SHOW PROCESSLIST")
         for row in sessions.rows.indices {
             func text(_ column: String) -> String { sessions.text(row: row, column: column) ?? "" }

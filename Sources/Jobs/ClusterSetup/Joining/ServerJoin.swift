@@ -8,30 +8,22 @@ import LogFormat
 ///     let join = ServerJoin(addition: addition, client: client, report: report)
 ///     print(try await join.plan().changes)
 ///     try await join.run()
-package struct ServerJoin {
+struct ServerJoin {
     private static let pollInterval = Duration.milliseconds(100)
     private static let semiSyncTime = Duration.seconds(10)
 
-    package let addition: ServerAddition
-    package let client: AdminClient
+    let addition: ServerAddition
+    let client: AdminClient
     /// Prints what the command waits for.
     let report: (String) -> Void
-
-    package init(addition: ServerAddition, client: AdminClient, report: @escaping (String) -> Void) {
-        self.addition = addition
-        self.client = client
-        self.report = report
-    }
-
-    private var path: String { "/v1/servers/\(AdminClient.encoded(pathPart: addition.name))/prepare" }
 
     /// What the leader would change. It changes nothing.
     ///
     /// - Parameter asReplica: whether to plan for a replica of a primary that is not registered yet.
-    package func plan(asReplica: Bool = false) async throws(ToolError) -> HandoverAnswer {
+    func plan(asReplica: Bool = false) async throws(ToolError) -> HandoverAnswer {
         var request = ServerPreparation(addition)
         (request.dryRun, request.asReplica) = (true, asReplica ? true : nil)
-        return try await client.insist(path, request).decoded()
+        return try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
     }
 
     /// Prepares the server, and registers it.
@@ -39,26 +31,25 @@ package struct ServerJoin {
     /// - Parameter isCopy: whether it has just got a copy of the data, and replaces the server with its name.
     /// - Returns: the answer to the registration.
     @discardableResult
-    package func run(isCopy: Bool = false) async throws(ToolError) -> AdminClient.Answer {
+    func run(isCopy: Bool = false) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
         var request = ServerPreparation(addition)
         request.copied = isCopy ? true : nil
-        _ = try await client.insist(path, request)
-        if try await client.get("/v1/servers").decoded(ServersAnswer.self).servers.isEmpty { try await readBinlogs() }
-        return try await client.insist("/v1/servers", addition)
+        try await client.requestWithRetries(API.prepareServer(addition.name), request)
+        if try await client.call(API.servers).servers.isEmpty { try await readBinlogs() }
+        return try await client.requestWithRetries(API.addServer, addition)
     }
 
     /// If the server is the primary, waits until its commits wait for the cluster. After ``semiSyncTime``, it reports that they do not.
     ///
     /// - Parameter answer: the answer to the registration.
-    package func waitForSemiSync(after answer: AdminClient.Answer) async throws(ToolError) {
-        guard try answer.decoded(ServersAnswer.self).primary.server == addition.name else { return }
-        let deadline = ContinuousClock.now + Self.semiSyncTime
-        while .now < deadline {
-            let upstream = try? await client.get("/v1/status").decoded(StatusAnswer.self).upstream
+    func waitForSemiSync(after answer: AdminClient.Reply<ServersAnswer>) async throws(ToolError) {
+        guard try answer.decoded().primary.server == addition.name else { return }
+        let deadline = Deadline(after: Self.semiSyncTime)
+        repeat {
+            let upstream = try? await client.call(API.status).upstream
             if upstream?.semiSync == true { return }
             if upstream?.state == .stopped || upstream?.state == .blocked { break }
-            try? await Task.sleep(for: Self.pollInterval)
-        }
+        } while await deadline.pause()
         report("the cluster does not confirm the commits of \(addition.name) yet; see kingbus-ctl status")
     }
 
@@ -66,23 +57,23 @@ package struct ServerJoin {
     func prepareDonor() async throws(ToolError) {
         var request = ServerPreparation(addition)
         request.donor = true
-        _ = try await client.insist(path, request)
+        try await client.requestWithRetries(API.prepareServer(addition.name), request)
     }
 
     /// Lets the cluster read what the primary has. If the server were registered before, all its commits would wait for as long as that takes.
     ///
     /// - Throws: if the cluster cannot read from the server. It could never open it after a restart.
     private func readBinlogs() async throws(ToolError) {
-        let upstream = try await client.get("/v1/upstream").decoded(UpstreamAnswer.self)
+        let upstream = try await client.call(API.upstream)
         if upstream.urls.isEmpty || !upstream.started || upstream.state == .blocked {
-            _ = try await client.put("/v1/upstream", UpstreamChange(urls: [addition.url], password: addition.password, force: true))
+            try await client.request(API.setUpstream, UpstreamChange(urls: [addition.url], password: addition.password, force: true))
         }
         var isReported = false
         while true {
             let (wanted, begin) = (try await plan().executedGTIDSet, ContinuousClock.now)
             var (last, lastAt) = ("", begin)
             while true {
-                let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+                let status = try await client.call(API.status)
                 let missing = try status.set(wanted).subtracting(try status.set(status.executedGTIDSet))
                 if missing.isEmpty, status.upstream.state == .running { break }
                 if status.executedGTIDSet != last { (last, lastAt) = (status.executedGTIDSet, .now) }
@@ -106,18 +97,19 @@ package struct ServerJoin {
 
 extension AdminClient {
     /// Sends a change that can be repeated, again if the leader changes or needs longer than a request may take.
-    func insist(_ path: String, _ body: some RequestParameters) async throws(ToolError) -> Answer {
-        var end = ContinuousClock.now + .seconds(40)
+    @discardableResult
+    func requestWithRetries<Body, Value>(_ route: Route<Body, Value>, _ body: Body) async throws(ToolError) -> Reply<Value> {
+        var deadline = Deadline(after: .seconds(40), pollingEvery: .milliseconds(500))
         while true {
-            do throws(ToolError) { return try await post(path, body) } catch {
+            do throws(ToolError) { return try await request(route, body) } catch {
                 // The leader's work has a time limit of its own.
-                guard error.apiCode != HandoverAnswer.workingCode else {
-                    end = .now + .seconds(40)
+                guard !error.has(.handoverWorking) else {
+                    deadline.restart()
                     continue
                 }
-                let reasons = ["no_leader", "leader_timeout", "leader_unreachable", "undecided", Self.searchingReason]
-                guard reasons.contains(error.apiCode ?? ""), .now < end else { throw error }
-                try? await Task.sleep(for: .milliseconds(500))
+                guard error.has(.noLeader, .leaderTimeout, .leaderUnreachable, .undecided, .stillSearching), await deadline.pause() else {
+                    throw error
+                }
             }
         }
     }
@@ -127,33 +119,36 @@ extension AdminClient {
     /// - Parameter report: gets a line if that takes some seconds.
     /// - Throws: if the replica applies nothing for a minute.
     func waitUntilCaughtUp(_ name: String, report: (String) -> Void) async throws(ToolError) {
-        let status = try await get("/v1/status").decoded(StatusAnswer.self)
+        let status = try await call(API.status)
         let wanted = try status.set(status.executedGTIDSet)
-        var (fewest, advancedAt, reportAt) = (UInt64.max, ContinuousClock.now, ContinuousClock.now + .seconds(3))
+        var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))
+        var (fewest, reportAt) = (UInt64.max, ContinuousClock.now + .seconds(3))
         while true {
-            let server = try await get("/v1/servers").decoded(ServersAnswer.self).servers.first { $0.name == name }
+            let server = try await call(API.servers).servers.first { $0.name == name }
             if let text = server?.missingGTIDSet {
                 let count = try status.set(text).intersection(wanted).count
                 if count == 0 { return }
-                if count < fewest { (fewest, advancedAt) = (count, .now) }
+                if count < fewest {
+                    fewest = count
+                    deadline.restart()
+                }
                 if .now > reportAt {
                     report("\(name) catches up; \(Wording.transactions(count)) to go")
                     reportAt = .now + .seconds(30)
                 }
             }
-            guard .now < advancedAt + .seconds(60) else {
+            guard await deadline.pause() else {
                 throw ToolError(
                     .timedOut, "\(name) does not catch up" + (server?.problems.first.map { ": \($0)" } ?? ""),
                     hint: "kingbus-ctl status shows its state")
             }
-            try? await Task.sleep(for: .milliseconds(200))
         }
     }
 }
 
 extension ServerStatus {
     /// What an addition would change in the list, each as a phrase.
-    package func differences(to addition: ServerAddition) -> [String] {
+    func differences(to addition: ServerAddition) -> [String] {
         [
             url == addition.url ? nil : "change its URL to \(addition.url)",
             addition.priority.flatMap { $0.value == priority ? nil : "change its priority from \(priority) to \($0.value)" },
@@ -172,6 +167,6 @@ extension StatusAnswer {
         guard !hasHandover else { return }
         throw ToolError(
             .failure, "\(what) needs release \(FeatureLevel.six.release) or newer on all nodes", hint: "upgrade them one at a time",
-            apiCode: "members_too_old")
+            apiCode: .membersTooOld)
     }
 }

@@ -6,52 +6,65 @@ import MySQLWire
 import NodeBase
 
 /// `servers add --clone`: gives a server a copy of another one's data, and registers it.
-package struct ServerClone {
+package struct CloneJob: PlannedJob {
     private static let maintenanceReason = "it gets a copy of the data"
 
-    let join: ServerJoin
-    let copy: CloneCopy
-    /// Prints the changes, and decides whether to go on.
-    let allows: ([String]) throws(ToolError) -> Bool
-
-    package init(join: ServerJoin, copy: CloneCopy, allows: @escaping ([String]) throws(ToolError) -> Bool) {
-        self.join = join
-        self.copy = copy
-        self.allows = allows
-    }
+    private let join: ServerJoin
+    private let copy: CloneCopy
+    /// The server as the plan has found it; nil if its copy was begun before.
+    private var recipient: CloneSubject?
+    private var changes: [String] = []
 
     private var client: AdminClient { join.client }
     private var name: String { join.addition.name }
     private var password: SecretBytes? { join.addition.password.map { SecretBytes($0.utf8) } }
 
-    /// - Returns: the answer to the registration; nil after a dry run.
-    package func run() async throws(ToolError) -> AdminClient.Answer? {
-        let (recipient, state) = try await checkedRecipient()
-        let rest = ["\(name): let it replicate from the nodes, make it read-only, and register it"]
+    /// - Parameter logins: one or two users of the server, in the order in which they are tried.
+    /// - Throws: if the server must not be overwritten, or no server can give a copy.
+    package init(_ addition: ServerAddition, logins: [CloneCopy.Login], _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
+        join = ServerJoin(addition: addition, client: client, report: dialogue.report)
+        copy = CloneCopy(logins: logins, report: dialogue.report)
+        let (found, state) = try await checkedRecipient()
         switch state {
-        case .complete(isUntouched: true), .copying:
-            guard try allows(["\(name): go on with the copy that was begun"] + rest) else { return nil }
-            try await copy.wait()
+        case .complete(isUntouched: true), .copying: changes = ["go on with the copy that was begun"]
         default:
-            guard try await makeCopy(for: recipient, rest) else { return nil }
+            let donor = try await checkedDonor(for: found)
+            let surplus = found.surplus(try await client.call(API.status))
+            let deleted =
+                found.databases.isEmpty ? "it has no databases" : "DELETE its databases \(found.databases.joined(separator: ", "))"
+            changes = ["\(deleted); replace all its data and accounts with a copy of \(donor.name), and restart it"]
+            if !surplus.isEmpty { changes.append("LOSE the transactions that only it has: \(surplus.brief)") }
+            recipient = found
         }
-        let answer = try await join.run(isCopy: true)
+        changes.append("let it replicate from the nodes, make it read-only, and register it")
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        try dialogue.allows(changes.map { "\(name): \($0)" }, warnings: [])
+    }
+
+    /// - Returns: the servers afterwards.
+    package func perform(in dialogue: Dialogue) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
+        if let recipient { try await makeCopy(for: recipient) } else { try await copy.wait() }
+        let registration = try await join.run(isCopy: true)
         try await client.waitUntilCaughtUp(name, report: join.report)
-        return (try? await client.get("/v1/servers")) ?? answer
+        let answer = (try? await client.request(API.servers)) ?? registration
+        try await join.waitForSemiSync(after: answer)
+        return answer
     }
 
     private func checkedRecipient() async throws(ToolError) -> (CloneSubject, CloneCopy.State) {
-        let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+        let status = try await client.call(API.status)
         try status.requireHandover(for: "--clone")
-        let answer = try await client.get("/v1/servers")
-        guard answer.hasLeader else {
+        let answer = try await client.request(API.servers)
+        guard answer.raw.hasLeader else {
             throw ToolError(.unreachable, "there is no leader, so the primary is not known", hint: "see kingbus-ctl status")
         }
-        let servers = try answer.decoded(ServersAnswer.self)
+        let servers = try answer.decoded()
         let (recipient, state, address): (CloneSubject, CloneCopy.State, String)
         do throws(ClientError) {
-            let (connection, login) = try copy.connect()
-            (recipient, state) = (try CloneSubject(of: connection), try CloneCopy.state(at: connection))
+            let (session, login) = try copy.connect()
+            (recipient, state) = (try CloneSubject(of: session.connection), try CloneCopy.state(at: session))
             address = "\(HostPort(host: login.url.host, port: login.url.port))"
         } catch {
             var failure = ToolError(server: error)
@@ -69,19 +82,9 @@ package struct ServerClone {
         return (recipient, state)
     }
 
-    /// - Returns: false after a dry run.
-    private func makeCopy(for recipient: CloneSubject, _ rest: [String]) async throws(ToolError) -> Bool {
-        var donor = try await checkedDonor(for: recipient)
-        let surplus = recipient.surplus(try await client.get("/v1/status").decoded(StatusAnswer.self))
-        let rest = (surplus.isEmpty ? [] : ["\(name): LOSE the transactions that only it has: \(surplus.brief)"]) + rest
-        let deleted =
-            recipient.databases.isEmpty ? "it has no databases" : "DELETE its databases \(recipient.databases.joined(separator: ", "))"
-        guard try allows(["\(name): \(deleted); replace all its data and accounts with a copy of \(donor.name), and restart it"] + rest)
-        else {
-            return false
-        }
+    private func makeCopy(for recipient: CloneSubject) async throws(ToolError) {
         // A person may have thought for a long time. From here on, Kingbus does not make the server the primary.
-        let isRegistered = try await client.get("/v1/servers").decoded(ServersAnswer.self).servers.contains { $0.name == name }
+        let isRegistered = try await client.call(API.servers).servers.contains { $0.name == name }
         let hasMaintenance = isRegistered ? try await beginMaintenance() : false
         var isUnchanged = true
         do throws(ToolError) {
@@ -89,7 +92,7 @@ package struct ServerClone {
             guard now.facts.serverUUID == recipient.facts.serverUUID, Set(now.databases).isSubset(of: recipient.databases) else {
                 throw ToolError(.failure, "the server has changed in the meantime", hint: "run the command again")
             }
-            donor = try await checkedDonor(for: now)
+            var donor = try await checkedDonor(for: now)
             if !donor.plugins.contains(.clone) {
                 let addition = ServerAddition(name: donor.name, url: donor.login.url.withoutPassword)
                 try await ServerJoin(addition: addition, client: client, report: join.report).prepareDonor()
@@ -102,26 +105,26 @@ package struct ServerClone {
             try await copy.run(at: now, from: donor.login, plugins: donor.plugins)
         } catch {
             // A server with a part of a copy must stay away from clients and from a failover.
-            if hasMaintenance, isUnchanged || error.apiCode == CloneCopy.unchangedReason {
-                _ = try? await client.delete("/v1/maintenance", MaintenanceEnd(server: name))
+            if hasMaintenance, isUnchanged || error.has(.notCopied) {
+                _ = try? await client.request(API.endMaintenance, MaintenanceEnd(server: name))
             }
             throw error
         }
-        return true
     }
 
     /// - Returns: false if the server is in a maintenance of a person, which must stay if the copy fails.
     private func beginMaintenance() async throws(ToolError) -> Bool {
-        let present = try await client.get("/v1/servers").decoded(ServersAnswer.self).maintenance?.first { $0.server == name }
+        let present = try await client.call(API.servers).maintenance?.first { $0.server == name }
         guard present == nil else { return false }
-        _ = try await client.put("/v1/maintenance", MaintenanceRequest(server: name, seconds: 7 * 86_400, reason: Self.maintenanceReason))
+        try await client.request(
+            API.beginMaintenance, MaintenanceRequest(server: name, seconds: 7 * 86_400, reason: Self.maintenanceReason))
         return true
     }
 
     private func checkedDonor(
         for recipient: CloneSubject
     ) async throws(ToolError) -> (name: String, login: CloneCopy.Login, plugins: [ServerPlugin]) {
-        let servers = try await client.get("/v1/servers").decoded(ServersAnswer.self)
+        let servers = try await client.call(API.servers)
         guard let donor = CloneSubject.donor(for: name, release: recipient.facts.release, servers),
             let url = try? MySQLURL(parsing: donor.url ?? "")
         else {
@@ -130,16 +133,13 @@ package struct ServerClone {
             }
             throw ToolError(
                 .failure, "no sound server can give a copy to MySQL \(recipient.facts.version): \(versions.joined(separator: ", "))",
-                hint: "MySQL copies only within a release series, and before 8.0.37 only within one release", apiCode: "no_donor")
+                hint: "MySQL copies only within a release series, and before 8.0.37 only within one release", apiCode: .noDonor)
         }
         let login = CloneCopy.Login(url: url, password: password)
-        let (subject, refusal): (CloneSubject, ToolError?)
-        do throws(ClientError) {
-            let connection = try login.connect()
-            subject = try CloneSubject(of: connection)
-            refusal = try subject.refusal(asDonor: donor.name, over: connection)
-        } catch { throw ToolError(server: error) }
-        if let refusal { throw refusal }
+        let session: MySQLSession
+        do throws(ClientError) { session = try login.connect() } catch { throw ToolError(server: error) }
+        let subject = try session.read(CloneSubject.init(of:))
+        try subject.check(asDonor: donor.name, in: session)
         guard subject.facts.serverUUID == donor.serverUUID else {
             throw ToolError(.failure, "\(donor.address) leads to another server from this machine than from the nodes")
         }

@@ -1,0 +1,61 @@
+import ClusterAPI
+import Common
+import Job
+
+/// `apply`: makes a cluster as its file describes it.
+package struct ApplyJob: PlannedJob {
+    /// The nodes may have been started a moment ago.
+    private static let startTime = Duration.seconds(20)
+
+    private struct JSONResult: Encodable {
+        var changed: Bool
+        var changes: [String]
+        var warnings: [String]
+    }
+
+    private let name: String
+    private let plan: ApplyPlan
+
+    /// What it changes, each as a line.
+    package var changes: [String] { plan.steps.flatMap(\.changes) }
+    /// Whether a registered server could not be compared with the file.
+    package var isIncomplete: Bool { plan.isIncomplete }
+
+    /// - Parameter prunes: whether servers and users that the file's lists do not have are removed.
+    package init(_ file: ClusterFile, _ client: AdminClient, prunes: Bool, dialogue: Dialogue) async throws(ToolError) {
+        try await Self.waitForLeader(client)
+        plan = try await ApplyPlan(file, client, prunes: prunes, report: dialogue.report)
+        name = file.name
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows(changes, warnings: plan.warnings) }
+
+    package func perform(in dialogue: Dialogue) async throws(ToolError) {
+        for step in plan.steps {
+            do throws(ToolError) { try await step.perform() } catch {
+                var failure = error
+                failure.message = "\(step.changes[0].prefix { $0 != ":" }): \(error.message)"
+                failure.hint = [
+                    error.hint.map { $0.hasSuffix(".") ? $0 : $0 + "." }, "The changes before it are made; run the command again",
+                ].compactMap(\.self).joined(
+                    separator: " ")
+                throw failure
+            }
+        }
+        try dialogue.print(result: JSONResult(changed: !changes.isEmpty, changes: changes, warnings: plan.warnings)) {
+            "\(name): "
+                + (changes.isEmpty ? "nothing was changed\n" : "\(Wording.count(UInt64(changes.count), "change", "changes")) made\n")
+        }
+    }
+
+    private static func waitForLeader(_ client: AdminClient) async throws(ToolError) {
+        let deadline = Deadline(after: startTime, pollingEvery: .milliseconds(500))
+        while true {
+            do throws(ToolError) {
+                // Nodes that have not answered at first may belong to another cluster.
+                if try await client.call(API.status).hasLeader { return try await client.identify(named: nil) }
+                throw ToolError(.unreachable, "the cluster has no leader", hint: "start a majority of its nodes")
+            } catch { guard error.isTemporary, await deadline.pause() else { throw error } }
+        }
+    }
+}

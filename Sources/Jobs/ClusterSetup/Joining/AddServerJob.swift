@@ -1,0 +1,42 @@
+import ClusterAPI
+import Common
+import Job
+
+/// `servers add`: takes a server over, or gives a registered one new values.
+package struct AddServerJob: PlannedJob {
+    private let join: ServerJoin
+    private let hasHandover: Bool
+    /// Nil if only the list of servers is changed, without a question.
+    private var plan: HandoverAnswer?
+    /// What changes in the entry of a registered server.
+    private var differences: [String] = []
+
+    package init(_ addition: ServerAddition, _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
+        let status = try await client.call(API.status)
+        join = ServerJoin(addition: addition, client: client, report: dialogue.report)
+        hasHandover = status.hasHandover
+        if dialogue.isDryRun { try status.requireHandover(for: "--dry-run") }
+        guard hasHandover else { return }
+        let plan = try await join.plan()
+        let known = try await client.call(API.servers).servers.first { $0.name == addition.name }
+        // A script that gives a registered server new values must not change more than these.
+        guard known == nil || plan.needsPreparation || dialogue.isConfirmed || dialogue.isDryRun || dialogue.canAsk else { return }
+        self.plan = plan
+        differences = known?.differences(to: addition) ?? []
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard let plan else { return true }
+        let changes = (plan.changes + (dialogue.isDryRun ? differences : [])).map { "\(join.addition.name): \($0)" }
+        return try dialogue.allows(changes, warnings: plan.warnings, needsYes: plan.needsPreparation)
+    }
+
+    /// - Returns: the answer to the registration.
+    package func perform(in dialogue: Dialogue) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
+        let name = join.addition.name
+        let answer = plan?.changes.isEmpty == false ? try await join.run() : try await join.client.request(API.addServer, join.addition)
+        if !hasHandover, try answer.decoded().primary.server == name { dialogue.warn("all commits of \(name) wait for the cluster") }
+        try await join.waitForSemiSync(after: answer)
+        return answer
+    }
+}
