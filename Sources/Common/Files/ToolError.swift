@@ -46,6 +46,8 @@ package struct ToolError: Error, Hashable {
     package var apiCode: String?
     /// Whether the name service has answered that a node's name has no address.
     package var isUnknownName: Bool = false
+    /// Whether a node has answered that its data directory is empty.
+    package var isFromEmptyNode: Bool = false
 
     package init(_ code: Code, file: String, offset: UInt64? = nil, _ reason: String, hint: String? = nil) {
         self.code = code

@@ -1,3 +1,4 @@
+import HTTPTypes
 import ClusterAPI
 import Hummingbird
 import NodeBase
@@ -33,8 +34,12 @@ struct AdminResponder: HTTPResponder {
         let end = ContinuousClock.now + Self.timeout
         while operations.value == nil, phase.value.isShort, .now < end { try await Task.sleep(for: Self.pause) }
         guard let operations = operations.value else {
+            let phase = phase.value
+            var headers = HTTPFields()
+            if phase.isEmpty, let name = HTTPField.Name(AdminClient.emptyHeader) { headers[name] = "1" }
             // This code tells clients to ask another node.
-            throw AdminError(.serviceUnavailable, code: .noLeader, message: phase.value.fullMessage, hint: "Try again in a moment.")
+            throw AdminError(
+                .serviceUnavailable, code: .noLeader, message: phase.fullMessage, hint: "Try again in a moment.", headers: headers)
         }
         return try await operations.respond(to: request, context: context)
     }

@@ -21,8 +21,8 @@ extension Failover {
     }
 
     /// Asks a registered server. Nothing is changed there.
-    package func survey(_ server: RegisteredServer) async throws(NodeError) -> ServerSurvey {
-        try await visit(server, within: .seconds(4)) { (target) throws(ServerTaskError) in try ServerSession(at: target).survey() }
+    package func inventory(_ server: RegisteredServer) async throws(NodeError) -> ServerInventory {
+        try await visit(server, within: .seconds(4)) { (target) throws(ServerTaskError) in try ServerSession(at: target).inventory() }
     }
 
     /// Gives a replica the primary as its source.
@@ -32,12 +32,12 @@ extension Failover {
         guard let source = handback.source else { return nil }
         let login = nodeLogin()
         return try await change(server) { (session) throws(ServerTaskError) in
-            let replica = try session.survey().replica
+            let replica = try session.inventory().replica
             do throws(ServerTaskError) {
                 try session.replicate(after: handback.timeout + source.statements(at: replica, password: password))
                 return nil
             } catch {
-                guard let login, let now = try? session.survey() else { throw error }
+                guard let login, let now = try? session.inventory() else { throw error }
                 try session.runTogether(["STOP REPLICA"] + login.statements(at: now.replica) + ["START REPLICA"])
                 return "\(error.reason); it replicates from the nodes again"
             }
@@ -68,9 +68,9 @@ extension Failover {
             try session.runTogether(handback.settings)
             // The plugin of semi-synchronous replication is in use until the leader's former dump has ended.
             let end = ContinuousClock.now + Self.drainTime
-            var now = try session.survey()
+            var now = try session.inventory()
             while !handback.plugins.isEmpty, now.facts.semiSyncReplicas > 0, .now < end, session.stopper.pause(milliseconds: 100) {
-                now = try session.survey()
+                now = try session.inventory()
             }
             do throws(ServerTaskError) {
                 try session.runTogether(handback.uninstalling(isSuperReadOnly: now.facts.isSuperReadOnly))

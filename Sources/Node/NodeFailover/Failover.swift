@@ -105,7 +105,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let status = monitor.locked { shared.status }
         return FailoverReport(
             silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds,
-            primary: primaryReport)
+            primary: primaryReport, denied: status.denied)
     }
 
     private var primaryReport: FailoverReport.Primary? {
@@ -534,7 +534,10 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         // The failure of the task before is still the news.
         guard failure?.isOutdated != true, failure != nil || ended.task != .endEarlierTask else { return }
         // A server that is held has the reason in the log.
-        note { $0.ended(at: name, failure: failure?.needsPerson == true ? nil : failure?.reason, at: .now()) }
+        note {
+            $0.ended(
+                at: name, failure: failure?.needsPerson == true ? nil : failure?.reason, isDenied: failure?.isDenied == true, at: .now())
+        }
         if let failure { return logger.warning("\(name): \(failure.reason)", metadata: ["task": "\(ended.task.name)"]) }
         if ended.task.isRestoring {
             logger.notice("\(name): settings that Kingbus needs are set", metadata: ["goal": "\(ended.task.goal)"])

@@ -27,6 +27,8 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var waitsFor: String
     /// From a leader: what could not be done, by the server's name.
     package var problems: [String: String]
+    /// From a leader: the servers whose problem is a missing privilege. Releases before 0.7.0 do not report it.
+    package var denied: [String]?
     /// How long ago each server gave the node its last sign of life, in seconds.
     package var quietSeconds: [String: Double]?
     /// Nil if the primary has never answered the node. Release 0.4.0 does not report it.
@@ -34,12 +36,19 @@ package struct FailoverReport: Codable, Hashable, Sendable {
 
     package init(
         silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
-        primary: Primary? = nil
+        primary: Primary? = nil, denied: [String]? = nil
     ) {
         self.silent = silent
         self.waitsFor = waitsFor
         self.problems = problems
         self.quietSeconds = quietSeconds
         self.primary = primary
+        self.denied = denied
+    }
+
+    /// Whether the last task at a server has failed for a missing privilege.
+    package func isDenied(at server: String) -> Bool {
+        // Fallback for a leader before 0.7.0, which sends only the text.
+        denied?.contains(server) ?? (problems[server]?.contains("denied") == true)
     }
 }

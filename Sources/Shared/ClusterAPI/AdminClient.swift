@@ -63,6 +63,9 @@ package struct AdminClient: Sendable {
     /// The header with which a node reports that it knows no leader.
     package static let noLeaderHeader: String = "Kingbus-No-Leader"
 
+    /// The header with which a node reports that its data directory is empty, and that it waits for its cluster.
+    package static let emptyHeader: String = "Kingbus-Empty"
+
     /// The header with the name or the UUID of the cluster that a request is for. The nodes of other clusters refuse it.
     package static let clusterHeader: String = "Kingbus-Cluster"
 
@@ -320,10 +323,12 @@ package struct AdminClient: Sendable {
         let status: HTTPResponseStatus
         let bytes: [UInt8]
         let hasLeader: Bool
+        let isEmpty: Bool
         do {
             let response = try await http.client(for: endpoint, within: time).execute(request, timeout: time)
             status = response.status
             hasLeader = !response.headers.contains(name: Self.noLeaderHeader)
+            isEmpty = response.headers.contains(name: Self.emptyHeader)
             bytes = Array(buffer: try await response.body.collect(upTo: Self.maxAnswerBytes))
         } catch let error as NIOTooManyBytesError {
             throw ToolError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
@@ -338,7 +343,11 @@ package struct AdminClient: Sendable {
             }
             throw failure
         }
-        guard (200..<300).contains(status.code) else { throw Self.failure(status, bytes, endpoint) }
+        guard (200..<300).contains(status.code) else {
+            var failure = Self.failure(status, bytes, endpoint)
+            failure.isFromEmptyNode = isEmpty
+            throw failure
+        }
         if isNoted { known.addresses.withLock { $0.answered(endpoint) } }
         var answer = Answer(endpoint: endpoint, body: bytes)
         answer.hasLeader = hasLeader

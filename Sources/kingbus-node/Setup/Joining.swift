@@ -46,7 +46,6 @@ struct Joining: Sendable {
     ///
     /// Only an empty node and a name without an address count as no cluster. A refused connection does not: a member may be restarting.
     func findCluster() async -> Finding {
-        let emptyMessage = StartPhase.founding([], isShort: false).message
         var finding = Finding.noCluster
         for url in urls {
             do throws(ToolError) {
@@ -54,8 +53,10 @@ struct Joining: Sendable {
                 return .cluster
             } catch {
                 guard error.code == .unreachable else { return .cluster }
-                let isEmpty = error.reason == "no_leader" && error.message.hasPrefix("\(url): \(emptyMessage)")
-                if !isEmpty, !error.isUnknownName { finding = .unknown(error.message) }
+                // Fallback for nodes before 0.7.0, which send only the text.
+                let isOlderAndEmpty =
+                    error.has(.noLeader) && error.message.hasPrefix("\(url): this node is starting: it waits for its cluster")
+                if !error.isFromEmptyNode, !isOlderAndEmpty, !error.isUnknownName { finding = .unknown(error.message) }
             }
         }
         return finding

@@ -215,6 +215,15 @@ import Testing
         #expect(actions == [.wait(for: "db2"), .change(.open("db2"))])
     }
 
+    @Test func `a missing privilege is reported beside the text, and only an older leader's text is read`() {
+        var status = FailoverStatus()
+        status.ended(at: "db1", failure: "any wording", isDenied: true, at: .now())
+        status.ended(at: "db2", failure: "denied", at: .now())
+        let report = FailoverReport(problems: status.problems, denied: status.denied)
+        #expect(report.isDenied(at: "db1") && !report.isDenied(at: "db2"))
+        #expect(FailoverReport(problems: status.problems).isDenied(at: "db2"))
+    }
+
     // MARK: - Covered GTIDs
 
     @Test func `covering lets a server go that was held for these transactions, and no other one`() {

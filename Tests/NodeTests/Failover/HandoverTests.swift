@@ -14,7 +14,7 @@ import Testing
     private static let semiSync = Requirement.semiSyncSwitch
 
     /// A server before Kingbus, without plugins.
-    private func plain(_ name: String, _ change: (inout ServerSurvey) -> Void = { _ in }) -> ServerSurvey {
+    private func plain(_ name: String, _ change: (inout ServerInventory) -> Void = { _ in }) -> ServerInventory {
         var facts = ServerSamples.facts(name)
         let isPrimary = name == "db1"
         facts.variables = [
@@ -23,37 +23,42 @@ import Testing
         facts.variables["skip_replica_start"] = "OFF"
         (facts.persisted, facts.waitsForACK, facts.isSuperReadOnly) = ([:], false, false)
         if isPrimary { facts.channels = [] } else { facts.channels[0].sourceUUID = ServerSamples.uuid("db1") }
-        var survey = ServerSurvey(replica: ReplicaServer(facts: facts))
+        var inventory = ServerInventory(replica: ReplicaServer(facts: facts))
         if !isPrimary {
-            survey.channel = .init(
+            inventory.channel = .init(
                 source: "10.0.0.1:3306", sourceUUID: ServerSamples.uuid("db1"), user: "r", options: ["SOURCE_RETRY_COUNT=9"])
         }
-        change(&survey)
-        return survey
+        change(&inventory)
+        return inventory
     }
 
     /// The same server while it is registered.
-    private func taken(_ name: String, isPrimary: Bool) -> ServerSurvey {
-        plain(name) { survey in
-            survey.plugins = ["clone", "rpl_semi_sync_source"]
+    private func taken(_ name: String, isPrimary: Bool) -> ServerInventory {
+        plain(name) { inventory in
+            inventory.plugins = ["clone", "rpl_semi_sync_source"]
             let closed = isPrimary ? "OFF" : "ON"
-            survey.replica.facts.variables.merge(["read_only": closed, "super_read_only": closed, Self.semiSync: isPrimary ? "ON" : "OFF"])
-            { $1 }
-            survey.replica.facts.persisted = ["super_read_only": "ON", "skip_replica_start": "ON"]
-            (survey.replica.facts.isReadOnly, survey.replica.facts.waitsForACK) = (!isPrimary, isPrimary)
-            survey.replica.facts.semiSyncReplicas = isPrimary ? 1 : 0
+            inventory.replica.facts.variables.merge([
+                "read_only": closed, "super_read_only": closed, Self.semiSync: isPrimary ? "ON" : "OFF",
+            ]) { $1 }
+            inventory.replica.facts.persisted = ["super_read_only": "ON", "skip_replica_start": "ON"]
+            (inventory.replica.facts.isReadOnly, inventory.replica.facts.waitsForACK) = (!isPrimary, isPrimary)
+            inventory.replica.facts.semiSyncReplicas = isPrimary ? 1 : 0
         }
     }
 
-    private func settings(_ surveys: [ServerSurvey], _ change: (inout ClusterSettings) -> Void = { _ in }) -> ClusterSettings {
+    private func settings(_ configurations: [ServerInventory], _ change: (inout ClusterSettings) -> Void = { _ in }) -> ClusterSettings {
         ServerSamples.settings { settings in
-            for survey in surveys { settings.remember(survey.formerSettings(asPrimary: survey.facts.channel == nil)!) }
+            for inventory in configurations {
+                settings.remember(inventory.formerSettings(asPrimary: inventory.facts.channel == nil)!)
+            }
             change(&settings)
         }
     }
 
-    private func handback(_ name: String, _ survey: ServerSurvey, _ settings: ClusterSettings, keeps: Bool = false) -> Handback {
-        Handback(of: settings.failover[name]!, survey, in: settings, keepsReplication: keeps, clusterUUID: "c")
+    private func handback(_ name: String, _ inventory: ServerInventory, _ settings: ClusterSettings, keeps: Bool = false)
+        -> Handback
+    {
+        Handback(of: settings.failover[name]!, inventory, in: settings, keepsReplication: keeps, clusterUUID: "c")
     }
 
     @Test func `a server is checked as it will be, and only what is missing is changed`() {

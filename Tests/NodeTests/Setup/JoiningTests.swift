@@ -78,4 +78,14 @@ import Testing
             #expect(fixture.changed == ["add n4 kb4:7707"])
         }
     }
+
+    @Test(arguments: [true, false]) func `only an empty node has no cluster, whatever its message is`(isEmpty: Bool) async throws {
+        let server = AdminServer(
+            listen: HostPort(host: "127.0.0.1", port: 0), tokens: AdminTokens(full: AdminFixture.fullToken),
+            phase: Reloadable(StartPhase(text: "any wording", isEmpty: isEmpty)), logger: AdminFixture.logger)
+        try await server.whileRunning { bound in
+            let found = await joining("http://\(bound)", token: "full-secret").findCluster()
+            #expect((found == .noCluster) == isEmpty)
+        }
+    }
 }

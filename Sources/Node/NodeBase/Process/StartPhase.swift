@@ -6,6 +6,8 @@ package struct StartPhase: Hashable, Sendable {
     var problems: [String] = []
     /// Whether the phase is so short that clients should wait for its end.
     package var isShort = false
+    /// Whether the data directory is empty.
+    package var isEmpty: Bool = false
 
     /// Everything that depends neither on an operator nor on another member.
     package static let opening = StartPhase(text: "it opens its log", isShort: true)
@@ -13,7 +15,7 @@ package struct StartPhase: Hashable, Sendable {
 
     /// The data directory is empty.
     package static func founding(_ problems: [String], isShort: Bool) -> StartPhase {
-        StartPhase(text: "it waits for its cluster", problems: problems, isShort: isShort)
+        StartPhase(text: "it waits for its cluster", problems: problems, isShort: isShort, isEmpty: true)
     }
 
     /// The reason for a client that has not logged in.

@@ -11,10 +11,12 @@ struct FailoverStatus: Sendable {
 
     /// What the last decision waits for; empty if nothing has to be done.
     private(set) var waitsFor = ""
-    private var failures: [String: (reason: String, at: NIODeadline)] = [:]
+    private var failures: [String: (reason: String, isDenied: Bool, at: NIODeadline)] = [:]
 
     /// The last task that failed, by the server's name.
     var problems: [String: String] { failures.mapValues(\.reason) }
+    /// The servers at which that task has lacked a privilege, in order.
+    var denied: [String] { failures.filter(\.value.isDenied).keys.sorted() }
 
     /// Notes the next action, and forgets old failures.
     mutating func decided(_ action: FailoverDecision.Action, at now: NIODeadline) {
@@ -28,5 +30,7 @@ struct FailoverStatus: Sendable {
     /// Notes how a task at a server has ended.
     ///
     /// - Parameter failure: nil if it was carried out.
-    mutating func ended(at name: String, failure: String?, at now: NIODeadline) { failures[name] = failure.map { ($0, now) } }
+    mutating func ended(at name: String, failure: String?, isDenied: Bool = false, at now: NIODeadline) {
+        failures[name] = failure.map { ($0, isDenied, now) }
+    }
 }

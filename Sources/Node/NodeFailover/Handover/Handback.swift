@@ -21,11 +21,11 @@ package struct Handback: Sendable {
     /// What stays, and what a person should do.
     package private(set) var warnings: [String] = []
 
-    private let survey: ServerSurvey
+    private let inventory: ServerInventory
     private let own: FormerSettings?
     private let model: FormerSettings?
     private let isPrimary: Bool
-    private var facts: ObservedServer { survey.facts }
+    private var facts: ObservedServer { inventory.facts }
     private var switchName: String { facts.name(of: Requirement.semiSyncSwitch) }
 
     /// - Parameters:
@@ -33,32 +33,35 @@ package struct Handback: Sendable {
     ///   - user: the user that a replica logs in as at the primary; nil for its former one.
     ///   - clusterUUID: the `server_uuid` with which the cluster reads from the primary.
     package init(
-        of server: RegisteredServer, _ survey: ServerSurvey, in cluster: ClusterSettings, keepsReplication: Bool, user: String? = nil,
+        of server: RegisteredServer, _ inventory: ServerInventory, in cluster: ClusterSettings, keepsReplication: Bool,
+        user: String? = nil,
         clusterUUID: String
     ) {
-        self.survey = survey
+        self.inventory = inventory
         (own, model) = (cluster.formerSettings(of: server.serverUUID), cluster.model(for: server))
         isPrimary = cluster.failover.openPrimary?.name == server.name
         var former = formerVariables()
-        if !keepsReplication { plugins = (own?.absentPlugins ?? []).filter(survey.plugins.contains) }
+        if !keepsReplication { plugins = (own?.absentPlugins ?? []).filter(inventory.plugins.contains) }
         if isPrimary { removeChannel(&former) }
         if keepsReplication {
-            former[ServerSurvey.timeoutVariable] = nil
+            former[ServerInventory.timeoutVariable] = nil
             warnings.append(
                 isPrimary
                     ? "its commits still wait for the cluster, until it restarts. To end that now, run there: SET GLOBAL \(switchName) = OFF. "
                         + "To keep it, run: SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
                     : "it still replicates from the nodes, and stays read-only until it restarts")
         } else if isPrimary {
-            endWaiting(&former, otherReplicas: survey.acknowledgers.subtracting([clusterUUID]).count)
+            endWaiting(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
             replicate(from: primary, as: user)
-            timeout = former.removeValue(forKey: ServerSurvey.timeoutVariable).map { statements(ServerSurvey.timeoutVariable, $0) } ?? []
+            timeout =
+                former.removeValue(forKey: ServerInventory.timeoutVariable).map { statements(ServerInventory.timeoutVariable, $0) }
+                ?? []
         }
-        for name in ServerSurvey.roleVariables + [ServerSurvey.timeoutVariable, ServerSurvey.startVariable] {
+        for name in ServerInventory.roleVariables + [ServerInventory.timeoutVariable, ServerInventory.startVariable] {
             guard let variable = former[name] else { continue }
             // A person may have made the primary read-only.
-            let isKept = keepsReplication || name == ServerSurvey.startVariable || isPrimary && name.hasSuffix("read_only")
+            let isKept = keepsReplication || name == ServerInventory.startVariable || isPrimary && name.hasSuffix("read_only")
             settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
         }
         // It has restarted in the middle of this.
@@ -69,7 +72,7 @@ package struct Handback: Sendable {
 
     /// All statements in their order, without semicolons and passwords.
     package var script: [String] {
-        let change = source.map { ["STOP REPLICA"] + timeout + $0.statements(at: survey.replica, password: nil) + ["START REPLICA"] }
+        let change = source.map { ["STOP REPLICA"] + timeout + $0.statements(at: inventory.replica, password: nil) + ["START REPLICA"] }
         // The server may have restarted by the time that a person runs them.
         return first + (isPrimary ? ["SET GLOBAL read_only = OFF"] : []) + (change ?? []) + settings
             + uninstalling(isSuperReadOnly: !isPrimary && model?.variables["super_read_only"]?.value != "OFF")
@@ -87,7 +90,7 @@ package struct Handback: Sendable {
     /// The wanted state of each variable that the server has. The value is `DEFAULT` if no other is known.
     private mutating func formerVariables() -> [String: FormerSettings.Variable] {
         var wanted: [String: FormerSettings.Variable] = [:]
-        for name in ServerSurvey.roleVariables {
+        for name in ServerInventory.roleVariables {
             guard var variable = model?.variables[name] else {
                 if !name.hasSuffix("read_only") || isPrimary { wanted[name] = .init(value: "DEFAULT") }
                 continue
@@ -106,10 +109,10 @@ package struct Handback: Sendable {
         }
         // The option super_read_only also switches read_only on.
         if isPrimary, wanted["super_read_only"]?.persisted == "OFF" { wanted["read_only"]?.persisted = "OFF" }
-        wanted[ServerSurvey.startVariable] = own?.variables[ServerSurvey.startVariable] ?? .init(value: "DEFAULT")
-        let isKingbusTimeout = facts.persisted?[facts.name(of: ServerSurvey.timeoutVariable)] == "\(NodeChannel.timeoutSeconds)"
-        wanted[ServerSurvey.timeoutVariable] =
-            own?.variables[ServerSurvey.timeoutVariable] ?? (isKingbusTimeout ? .init(value: "DEFAULT") : nil)
+        wanted[ServerInventory.startVariable] = own?.variables[ServerInventory.startVariable] ?? .init(value: "DEFAULT")
+        let isKingbusTimeout = facts.persisted?[facts.name(of: ServerInventory.timeoutVariable)] == "\(NodeChannel.timeoutSeconds)"
+        wanted[ServerInventory.timeoutVariable] =
+            own?.variables[ServerInventory.timeoutVariable] ?? (isKingbusTimeout ? .init(value: "DEFAULT") : nil)
         if model == nil {
             let rest = isPrimary ? "it gets MySQL's defaults" : "it goes on starting read-only"
             warnings.append("no settings of a \(isPrimary ? "primary" : "replica") from before Kingbus are known, so \(rest)")
@@ -145,12 +148,12 @@ package struct Handback: Sendable {
     /// A primary that starts the channel of its time as a replica is refused by the cluster.
     private mutating func removeChannel(_ former: inout [String: FormerSettings.Variable]) {
         guard facts.channel != nil else { return }
-        settings += survey.replica.statements(toList: [])
+        settings += inventory.replica.statements(toList: [])
         guard facts.grants?.has("RELOAD") == false else {
             settings.append("RESET REPLICA ALL")
             return changes.append("remove its settings for replication")
         }
-        former[ServerSurvey.startVariable] = nil
+        former[ServerInventory.startVariable] = nil
         warnings.append(
             "it keeps its settings for replication, because Kingbus's user lacks RELOAD. Run there: RESET REPLICA ALL; "
                 + "RESET PERSIST IF EXISTS skip_replica_start")

@@ -5,7 +5,7 @@ import MySQLWire
 
 /// What Kingbus changes at a server before it is registered: the plugins, and the source of a replica. It is a value without IO.
 ///
-///     let takeover = Takeover(of: survey, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: uuid)
+///     let takeover = Takeover(of: inventory, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: uuid)
 ///     try check(takeover.expected)
 ///     try await failover.perform(takeover, at: server)
 package struct Takeover: Sendable {
@@ -23,7 +23,7 @@ package struct Takeover: Sendable {
     /// How much a server needs the plugin for copies. Some builds of MySQL do not have it.
     package enum CloneNeed: Sendable { case unneeded, wanted, required }
 
-    let survey: ServerSurvey
+    let inventory: ServerInventory
     let role: Role
     let clone: CloneNeed
     let plugins: [ServerPlugin]
@@ -33,11 +33,11 @@ package struct Takeover: Sendable {
     /// - Parameters:
     ///   - isCandidate: whether it may become the primary.
     ///   - clusterUUID: the `server_uuid` with which the cluster serves replicas.
-    package init(of survey: ServerSurvey, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String) {
-        (self.survey, self.role, self.clone) = (survey, role, clone)
-        let facts = survey.facts
+    package init(of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String) {
+        (self.inventory, self.role, self.clone) = (inventory, role, clone)
+        let facts = inventory.facts
         let needsSemiSync = isCandidate && facts[Requirement.semiSyncSwitch] == nil
-        let needsClone = clone != .unneeded && !survey.plugins.contains(ServerPlugin.clone.name)
+        let needsClone = clone != .unneeded && !inventory.plugins.contains(ServerPlugin.clone.name)
         plugins = role == .untouched ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
         let isAttached = facts.channel.map { $0.sourceUUID == clusterUUID && !$0.isRefused } ?? false
         movesReplication = role == .copy || role == .leaving || role == .replica && !isAttached
@@ -45,13 +45,13 @@ package struct Takeover: Sendable {
 
     /// The server as it will be afterwards.
     package var expected: ObservedServer {
-        var facts = survey.facts
+        var facts = inventory.facts
         if plugins.contains(.semiSync), facts.grants?.has("INSERT", database: "mysql", table: "plugin") != false {
             facts.variables[Requirement.semiSyncSwitch] = "OFF"
         }
         if movesReplication {
             var channel = facts.channel ?? ReplicationChannel()
-            if facts.channel == nil { channel.filters = survey.replica.waitingFilters }
+            if facts.channel == nil { channel.filters = inventory.replica.waitingFilters }
             (channel.sourceUUID, channel.usesGTIDs) = ("", true)
             facts.channels = facts.channels.filter { !$0.name.isEmpty } + [channel]
         }
@@ -61,13 +61,14 @@ package struct Takeover: Sendable {
 
     /// What may keep the replica from the nodes, and what `leave` will not bring back.
     package var warnings: [String] {
-        guard role == .replica, movesReplication, let channel = survey.facts.channel, survey.channel?.user != ClusterSettings.serverUser
+        guard role == .replica, movesReplication, let channel = inventory.facts.channel,
+            inventory.channel?.user != ClusterSettings.serverUser
         else { return [] }
         return (channel.usesGTIDs ? [] : ["it will replicate by GTIDs instead of positions, also after leave"])
             + (channel.usesTLS && channel.hasTLSOptions
                 ? ["it keeps its options for TLS; a SOURCE_SSL_CA must also have the nodes' CA"] : [])
             + (channel.isApplying ? [] : ["its replication is stopped, and will be started"])
-            + (survey.replica.sources.isEmpty ? [] : ["its list of sources is replaced, and leave does not bring it back"])
+            + (inventory.replica.sources.isEmpty ? [] : ["its list of sources is replaced, and leave does not bring it back"])
     }
 
     /// Each change as a phrase, with those that the registration makes.
@@ -76,7 +77,7 @@ package struct Takeover: Sendable {
     package func changes(isNew: Bool) -> [String] {
         var changes = plugins.map { "install the plugin \($0.name)" }
         if movesReplication {
-            let source = survey.facts.channel.map { " instead of \($0.source)" } ?? ""
+            let source = inventory.facts.channel.map { " instead of \($0.source)" } ?? ""
             changes.append("let it replicate from the nodes\(role == .copy ? "" : source), with a password that the cluster makes")
         }
         guard isNew else { return changes }
@@ -94,7 +95,7 @@ extension ServerSession {
     /// Each step can be repeated. If the replica cannot connect to the nodes, it gets its former source back.
     func perform(_ takeover: Takeover, _ login: NodeLogin?) throws(ServerTaskError) {
         // The leader may have opened the server before this session had the lock.
-        let before = try survey()
+        let before = try inventory()
         for plugin in takeover.plugins where !before.plugins.contains(plugin.name) {
             do throws(ServerTaskError) { try runTogether(before.facts.despiteReadOnly([plugin.installation])) } catch {
                 if plugin != .clone || takeover.clone == .required { throw error }
@@ -119,10 +120,10 @@ extension ServerSession {
     }
 
     /// Undoes the takeover of a replica. It is not registered, so `leave` would not do that.
-    private func setBack(to before: ServerSurvey, _ source: FormerSettings.Channel, password: String) throws(ServerTaskError) {
-        let (now, former) = (try survey(), before.formerSettings(asPrimary: false)?.variables ?? [:])
+    private func setBack(to before: ServerInventory, _ source: FormerSettings.Channel, password: String) throws(ServerTaskError) {
+        let (now, former) = (try inventory(), before.formerSettings(asPrimary: false)?.variables ?? [:])
         func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
-        var statements = ["STOP REPLICA"] + restoring(ServerSurvey.timeoutVariable)
+        var statements = ["STOP REPLICA"] + restoring(ServerInventory.timeoutVariable)
         statements += source.statements(at: now.replica, password: password)
         if before.facts.isReplicating { statements.append("START REPLICA") }
         statements += restoring("read_only", "super_read_only", Requirement.semiSyncSwitch)
@@ -130,8 +131,8 @@ extension ServerSession {
         try runTogether(statements)
     }
 
-    func survey() throws(ServerTaskError) -> ServerSurvey {
-        do throws(ClientError) { return try ServerSurvey(ObservedServer(of: connection), over: connection) } catch {
+    func inventory() throws(ServerTaskError) -> ServerInventory {
+        do throws(ClientError) { return try ServerInventory(ObservedServer(of: connection), over: connection) } catch {
             throw ServerTaskError(reason: error.reason)
         }
     }

@@ -93,12 +93,12 @@ struct ServerSession {
 
     @discardableResult
     func run(_ sql: String) throws(ServerTaskError) -> ResultSet {
-        do { return try session.query(sql) } catch { throw ServerTaskError(reason: error.reason) }
+        do { return try session.query(sql) } catch { throw ServerTaskError(error) }
     }
 
     /// The value of a variable that is a GTID set.
     func gtidSet(_ variable: String) throws(ServerTaskError) -> GTIDSet {
-        do { return try session.gtids("@@GLOBAL.\(variable)") } catch { throw ServerTaskError(reason: error.reason) }
+        do { return try session.gtids("@@GLOBAL.\(variable)") } catch { throw ServerTaskError(error) }
     }
 
     /// The reason begins with the statement, which is cut because GTID sets can be long.
@@ -231,7 +231,9 @@ struct ServerSession {
             }
         } catch { throw ServerTaskError(reason: "\(failure): \(error.reason)") }
         batch.removeAll(keeping: 0)
-        if let refusal { throw ServerTaskError(reason: "\(failure): \(refusal.message)") }
+        if let refusal {
+            throw ServerTaskError(reason: "\(failure): \(refusal.message)", isDenied: session.error(for: refusal).code == .notPermitted)
+        }
     }
 
     // MARK: - A former primary
@@ -311,9 +313,7 @@ struct ServerSession {
     ///
     /// - Parameter reason: the error's reason if the time is over although replication works.
     private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
-        do throws(ToolError) { if try session.wait(for: wanted, seconds: seconds) { return } } catch {
-            throw ServerTaskError(reason: error.reason)
-        }
+        do throws(ToolError) { if try session.wait(for: wanted, seconds: seconds) { return } } catch { throw ServerTaskError(error) }
         let error = try defaultChannel().error
         throw ServerTaskError(reason: error.isEmpty ? reason : "it does not replicate: \(error)")
     }

@@ -1,3 +1,4 @@
+import Common
 import LogFormat
 
 /// Why a task was not carried out.
@@ -9,4 +10,11 @@ struct ServerTaskError: Error, Hashable, Sendable {
     var holdCause = RegisteredServer.HoldCause.other
     /// Whether the leader or the epoch has changed since the task was decided. That is not a fault of the server.
     var isOutdated = false
+    /// Whether the server has refused a statement for a missing privilege.
+    var isDenied = false
+}
+
+extension ServerTaskError {
+    /// The error of a session.
+    init(_ error: ToolError) { self.init(reason: error.reason, isDenied: error.code == .notPermitted) }
 }

@@ -206,9 +206,9 @@ struct ServerAdmission: Sendable {
     /// Asks the server about itself, and changes nothing. This blocks the thread.
     ///
     /// - Returns: nil if it is registered with this URL already, and is down.
-    func survey() throws(AdminError) -> ServerSurvey? {
+    func inventory() throws(AdminError) -> ServerInventory? {
         guard let (connection, facts) = try connect() else { return nil }
-        do throws(ClientError) { return try ServerSurvey(facts, over: connection) } catch { throw AdminError(error) }
+        do throws(ClientError) { return try ServerInventory(facts, over: connection) } catch { throw AdminError(error) }
     }
 
     /// From now on, the server is checked as a new one, and not as the one that has its name.

@@ -28,15 +28,15 @@ extension ServersAPI {
         // The plan of the primary is asked for while it still has replicas.
         guard trial.setLeaving(true, of: name) || leaving.dryRun == true && !keepsReplication else { throw .isPrimary(name) }
         if let objection = ReplicaPassword.objection(toByteCount: leaving.replicaPassword?.utf8.count ?? 0) { throw .badRequest(objection) }
-        let survey: ServerSurvey
-        do throws(NodeError) { survey = try await failover.survey(server) } catch {
+        let inventory: ServerInventory
+        do throws(NodeError) { inventory = try await failover.inventory(server) } catch {
             throw .notGivenBack(name, "\(error)", code: .serverUnreachable, hint: Self.removeHint(name))
         }
-        try await check(server, survey.facts, keepsReplication: keepsReplication, state)
+        try await check(server, inventory.facts, keepsReplication: keepsReplication, state)
         let handback = Handback(
-            of: server, survey, in: state.settings, keepsReplication: keepsReplication, user: leaving.replicaUser,
+            of: server, inventory, in: state.settings, keepsReplication: keepsReplication, user: leaving.replicaUser,
             clusterUUID: "\(state.serverUUID)")
-        var answer = HandoverAnswer(survey)
+        var answer = HandoverAnswer(inventory)
         (answer.changes, answer.warnings, answer.statements) = (handback.changes, handback.warnings, handback.script)
         guard leaving.dryRun != true else { return answer }
         try await proposer.change { [sealer] settings in
@@ -86,7 +86,7 @@ extension ServersAPI {
             }
         } else if !server.isLeaving, facts.channel?.isApplying != true {
             throw .notGivenBack(name, "it does not apply transactions", code: .notReplicating, hint: Self.removeHint(name))
-        } else if let purged = try? await failover.survey(primary).facts.purged.subtracting(facts.executed), !purged.isEmpty {
+        } else if let purged = try? await failover.inventory(primary).facts.purged.subtracting(facts.executed), !purged.isEmpty {
             // It loses its relay log with its source.
             throw .notGivenBack(
                 name, "\(primary.name) has purged transactions that it has not applied yet: \(purged.brief)", code: .lacksTransactions,

@@ -29,20 +29,20 @@ extension ServersAPI: HandoverBackend {
         var admission = try await admission(
             of: ServerAddition(name: name, url: preparation.url, password: preparation.password, priority: preparation.priority?.value))
         let passwordChange = admission.changesPassword ? ["store its new password"] : []
-        guard let survey = try await survey(admission) else {
+        guard let inventory = try await inventory(admission) else {
             guard !isCopy else { throw .notAdded(.serverUnreachable, "it does not answer", hint: "Start it, and try again.") }
             var answer = HandoverAnswer()
             answer.changes = passwordChange
             return answer
         }
         let settings = committed.snapshot.state.settings
-        let role = role(of: admission, survey.facts, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
+        let role = role(of: admission, inventory.facts, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
         if role == .copy { admission.forgetPredecessor() }
         let takeover = Takeover(
-            of: survey, role: role, isCandidate: role == .primary || admission.server.priority > 0,
+            of: inventory, role: role, isCandidate: role == .primary || admission.server.priority > 0,
             clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
             clusterUUID: "\(committed.snapshot.state.serverUUID)")
-        var answer = HandoverAnswer(survey)
+        var answer = HandoverAnswer(inventory)
         answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
         answer.warnings = takeover.warnings.map { "\(name): \($0)" }
         answer.warningCodes = takeover.warnings.map { _ in HandoverAnswer.WarningCode.serverSettings.rawValue }
@@ -52,16 +52,17 @@ extension ServersAPI: HandoverBackend {
             answer.needsPreparation = true
             return answer
         }
-        try await check(survey, as: takeover.expected, admission, isCopy: role == .copy)
-        answer.needsPreparation = (try? admission.check(survey.facts, settings, log: survey.facts.executed, serverIDs: serverIDs)) == nil
+        try await check(inventory, as: takeover.expected, admission, isCopy: role == .copy)
+        answer.needsPreparation =
+            (try? admission.check(inventory.facts, settings, log: inventory.facts.executed, serverIDs: serverIDs)) == nil
         if role == .primary, admission.known == nil {
-            try checkBinlogs(of: survey.facts)
+            try checkBinlogs(of: inventory.facts)
             let warnings = warnings(settings)
             (answer.warnings, answer.warningCodes) = (warnings.map { $0.text }, warnings.map { $0.code.rawValue })
         }
         guard !isDryRun else { return answer }
-        try await remember(survey, admission, isCopy: role == .copy)
-        admission.identify(survey.facts)
+        try await remember(inventory, admission, isCopy: role == .copy)
+        admission.identify(inventory.facts)
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
             throw .notAdded(.changeInProgress, "the primary is being replaced", hint: "Try again when that has ended.")
         }
@@ -124,7 +125,7 @@ extension ServersAPI: HandoverBackend {
     /// Checks a server against the log.
     ///
     /// - Parameter facts: the server as it will be when it is registered.
-    func check(_ survey: ServerSurvey, as facts: ObservedServer, _ admission: ServerAdmission, isCopy: Bool = false)
+    func check(_ inventory: ServerInventory, as facts: ObservedServer, _ admission: ServerAdmission, isCopy: Bool = false)
         async throws(AdminError)
     {
         var settings = committed.snapshot.state.settings
@@ -136,16 +137,18 @@ extension ServersAPI: HandoverBackend {
         }
         let snapshot = committed.snapshot
         let executed = snapshot.state.executed
-        if isNewReplica, !survey.replica.replicas.isEmpty, !facts.executed.subtracting(executed).committed(at: facts.serverUUID).isEmpty {
+        if isNewReplica, !inventory.replica.replicas.isEmpty,
+            !facts.executed.subtracting(executed).committed(at: facts.serverUUID).isEmpty
+        {
             try admission.checkPlace(settings, serverUUID: facts.serverUUID)
-            throw .notAdded(.ownTransactions, survey.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
+            throw .notAdded(.ownTransactions, inventory.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return }
         let copy = "Give it a new copy of the primary's data. The option --clone does that."
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.
-        guard purged.isEmpty || survey.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {
+        guard purged.isEmpty || inventory.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {
             throw .notAdded(
                 .lacksTransactions, "it lacks transactions that the cluster does not have any more: \(purged.brief)", hint: copy)
         }
@@ -171,15 +174,17 @@ extension ServersAPI: HandoverBackend {
     // MARK: - The log
 
     /// Notes the settings of a new server, and makes the login of the registered servers. Below feature level 6, neither is possible.
-    func remember(_ survey: ServerSurvey, _ admission: ServerAdmission, isCopy: Bool = false) async throws(AdminError) {
+    func remember(_ inventory: ServerInventory, _ admission: ServerAdmission, isCopy: Bool = false) async throws(AdminError) {
         let change: @Sendable (inout ClusterSettings) throws -> Void = { [sealer] settings in
             guard settings.featureLevel >= .six else { return }
             try sealer.makeServerLogin(in: &settings)
-            guard admission.known == nil, var former = survey.formerSettings(asPrimary: settings.failover.servers.isEmpty) else { return }
+            guard admission.known == nil, var former = inventory.formerSettings(asPrimary: settings.failover.servers.isEmpty) else {
+                return
+            }
             if isCopy {
                 // The copy has changed its settings, and it has the plugins of another server.
                 guard let model = settings.model(for: admission.server) else { return }
-                former = survey.formerSettings(like: model)
+                former = inventory.formerSettings(like: model)
             }
             settings.remember(former)
         }
@@ -199,9 +204,9 @@ extension ServersAPI: HandoverBackend {
 }
 
 extension HandoverAnswer {
-    init(_ survey: ServerSurvey) {
+    init(_ inventory: ServerInventory) {
         self.init()
-        let facts = survey.facts
+        let facts = inventory.facts
         (serverUUID, writable, executedGTIDSet) = (facts.serverUUID, !facts.isReadOnly, "\(facts.executed)")
         sourceUUID = facts.isReplicating ? facts.channel?.sourceUUID : nil
     }

@@ -58,9 +58,9 @@ struct ServersAPI: ServersBackend {
         guard admission.known?.isLeaving != true || !handovers.isWorking else {
             throw .notAdded(.changeInProgress, "it is being given back", hint: "Try again when that has ended.")
         }
-        if admission.known == nil, let survey = try await survey(admission) {
-            try await check(survey, as: survey.facts, admission)
-            try await remember(survey, admission)
+        if admission.known == nil, let inventory = try await inventory(admission) {
+            try await check(inventory, as: inventory.facts, admission)
+            try await remember(inventory, admission)
         }
         let facts = try await onThread { [admission, serverIDs] () throws(AdminError) in
             try admission.inspect { (facts) throws(AdminError) in
@@ -83,8 +83,8 @@ struct ServersAPI: ServersBackend {
     }
 
     /// Nil if the server is registered with this URL already, and is down.
-    func survey(_ admission: ServerAdmission) async throws(AdminError) -> ServerSurvey? {
-        try await onThread { () throws(AdminError) in try admission.survey() }
+    func inventory(_ admission: ServerAdmission) async throws(AdminError) -> ServerInventory? {
+        try await onThread { () throws(AdminError) in try admission.inventory() }
     }
 
     /// Visits a server on a thread of its own, because each question blocks.

@@ -425,7 +425,8 @@ extension ServerOverview {
         guard server.standing != .held else { return nil }
         let failure = failure(at: server)
         // Advice has become necessary.
-        let privileges = failure.contains("denied") ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
+        let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)
+        let privileges = isDenied ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
         let needsCopy = facts.channel?.applierError.isEmpty == false
         let hint =
             needsCopy

@@ -222,6 +222,8 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case inUse = "in_use"
     /// No server can give a copy.
     case noDonor = "no_donor"
+    /// A copy has failed, and the server has its data.
+    case notCopied = "not_copied"
     /// A copy would leave out tables of other engines.
     case notInnodb = "not_innodb"
 }

@@ -4,7 +4,7 @@ import MySQLClient
 import MySQLWire
 
 /// Everything about a server that Kingbus changes when it takes the server over, or gives it back.
-package struct ServerSurvey: Sendable {
+package struct ServerInventory: Sendable {
     /// The variables that follow the role of a server, by their names in the newest MySQL. MySQL applies saved values in this order.
     static let roleVariables = ["read_only", "super_read_only"] + Requirement.semiSyncSettings.map(\.name) + [Requirement.semiSyncSwitch]
     static let (timeoutVariable, startVariable) = ("replica_net_timeout", "skip_replica_start")
