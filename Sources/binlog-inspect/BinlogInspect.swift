@@ -161,9 +161,6 @@ struct BinlogInspect: ParsableCommand {
     @Option(help: ArgumentHelp("Lowest level of the messages on stderr.", valueName: "level"))
     var logLevel = LogLevel.notice
 
-    /// The codes of sysexits.h: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_TEMPFAIL, EX_NOPERM.
-    private static let exitCodes: [ToolError.Code: Int32] = [.usage: 64, .damaged: 65, .unreachable: 69, .timedOut: 75, .notPermitted: 77]
-
     /// An input without a password in it.
     private static func shown(_ input: String) -> String {
         MySQLURL.isURL(input) ? (try? MySQLURL(parsing: input).withoutPassword) ?? "a mysql:// URL" : input
@@ -292,7 +289,7 @@ struct BinlogInspect: ParsableCommand {
                         "\(resultFile) is not written; without --result-file, everything before the error goes to stdout",
                         tool: "binlog-inspect", threshold: .error)
                 }
-                throw ExitCode(Self.exitCodes[error.code] ?? ExitCode.failure.rawValue)
+                throw ExitCode(error.code.exitCode)
             }
         }
     }

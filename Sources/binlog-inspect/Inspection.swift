@@ -314,7 +314,7 @@ struct Inspection: ~Copyable {
 
     /// Takes whole transactions at once, until there is one that does not have the usual form: see ``PlainTransaction``.
     private mutating func takePlain(_ walk: inout FileWalk) throws(ToolError) {
-        while !writer.isDone, let plain = walk.plainTransaction(maxBytes: WorkUnit.wantedBytes) {
+        while !writer.isDone, let plain = walk.plainTransaction(maxBytes: EventBatch.wantedBytes) {
             var head: TransactionHead?
             if !takesAll {
                 head = walk.head(of: plain)

@@ -2,12 +2,12 @@ import BinlogInput
 import BinlogReader
 import Common
 
-/// Gathers the wanted events in work units (``WorkUnit``), and hands these to the threads that print.
+/// Gathers the wanted events in batches (``EventBatch``), and hands these to the threads that print.
 struct WorkWriter: ~Copyable {
     private let pipeline: Pipeline
-    /// The work unit that is being filled.
-    private var work: WorkUnit
-    /// The events of the open transaction that a work unit needs if it begins inside of the transaction.
+    /// The batch that is being filled.
+    private var work: EventBatch
+    /// The events of the open transaction that a batch needs if it begins inside of the transaction.
     private var context: TransactionContext
     private(set) var file = InspectedFile(path: "")
     /// Whether a wanted transaction has begun and not ended.
@@ -26,7 +26,7 @@ struct WorkWriter: ~Copyable {
     let checksValues: Bool
     /// Whether the whole input is read, even after `--limit` has ended the printing.
     private let readsAll: Bool
-    /// Whether nothing more is to be printed or checked. It changes when a work unit is handed over.
+    /// Whether nothing more is to be printed or checked. It changes when a batch is handed over.
     private(set) var isDone = false
 
     init(_ options: InspectOptions, output: ResultFile) {
@@ -41,7 +41,7 @@ struct WorkWriter: ~Copyable {
         context = TransactionContext(keepsVariables: print.format == .sql)
     }
 
-    // MARK: - Work units
+    // MARK: - Batches
 
     /// Begins a file, or the part of a file after another FORMAT_DESCRIPTION event.
     ///
@@ -65,7 +65,7 @@ struct WorkWriter: ~Copyable {
         suspendedIn = nil
     }
 
-    /// Begins a work unit inside of a transaction whose earlier events are not printed.
+    /// Begins a batch inside of a transaction whose earlier events are not printed.
     mutating func beginInsideTransaction() {
         handOver(isContinued: false)
         context.append(to: &work.context)
@@ -101,7 +101,7 @@ struct WorkWriter: ~Copyable {
         return (end.rows, end.transactions, end.failure, !pipeline.isDone)
     }
 
-    func add(_ item: WorkUnit.Item) { work.add(item) }
+    func add(_ item: EventBatch.Item) { work.add(item) }
     func add(_ note: Note) { work.add(note) }
     func addComment(_ text: String) { work.addComment(text) }
 
@@ -130,14 +130,15 @@ struct WorkWriter: ~Copyable {
 
     // MARK: - Events
 
-    /// Ends the work unit if it is long enough, and waits until there is room for the next event.
+    /// Ends the batch if it is long enough, and waits until there is room for the next event.
     ///
     /// - Parameter isOpen: Whether the event is inside of a transaction.
     mutating func makeRoom(for header: EventHeader, isOpen: Bool) {
         let count = work.bytes.count
-        let isLarge = Int(header.eventLength) > WorkUnit.maxBytes
+        let isLarge = Int(header.eventLength) > EventBatch.maxBytes
         let isLong =
-            count >= (isOpen ? WorkUnit.maxBytes : WorkUnit.wantedBytes) || !isOpen && work.transactions.count >= WorkUnit.maxTransactions
+            count >= (isOpen ? EventBatch.maxBytes : EventBatch.wantedBytes)
+            || !isOpen && work.transactions.count >= EventBatch.maxTransactions
         if isLong || count > 0 && isLarge { handOver(isContinued: isOpen) }
         if isLarge { pipeline.makeRoom(for: Int(header.eventLength)) }
     }
@@ -164,7 +165,9 @@ struct WorkWriter: ~Copyable {
     ///
     /// - Parameter head: what its first event says; needed only for a summary.
     mutating func append(_ transaction: PlainTransaction, _ head: TransactionHead?, _ walk: inout FileWalk) throws(ToolError) {
-        if work.bytes.count >= WorkUnit.wantedBytes || work.transactions.count >= WorkUnit.maxTransactions { handOver(isContinued: false) }
+        if work.bytes.count >= EventBatch.wantedBytes || work.transactions.count >= EventBatch.maxTransactions {
+            handOver(isContinued: false)
+        }
         let offset = walk.reader.offset
         let start = work.bytes.count
         let kept = countsOnly ? transaction.changes : 0..<transaction.byteCount

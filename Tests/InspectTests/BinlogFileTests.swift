@@ -315,7 +315,7 @@ import Testing
         let map = try #require(events.firstIndex { $0.header.type == .tableMap })
         let rows = bytes[events[map].range] + bytes[events[map + 1].range]
         var file = Array(bytes[..<events[map].range.lowerBound])
-        for _ in 0..<3 * WorkUnit.maxBytes / rows.count { file += rows }
+        for _ in 0..<3 * EventBatch.maxBytes / rows.count { file += rows }
         let folder = try TemporaryFolder()
         let path = try folder.write(file + bytes[events[map].range.lowerBound...])
         for filter in [RowFilter(), RowFilter(changes: [.insert])] {

@@ -75,7 +75,7 @@ import Testing
         for _ in 0..<4 {
             file.add(.rowsQuery, [UInt8(Self.statement.count)] + Self.statement)
             file.table()
-            file.insert([[UInt8](repeating: 1, count: WorkUnit.maxBytes)])
+            file.insert([[UInt8](repeating: 1, count: EventBatch.maxBytes)])
         }
         file.commit()
         let lines = try inspect(file, .json).lines

@@ -1,39 +1,39 @@
 import Common
 import Terminal
 
-/// Gives work units of the input (``WorkUnit``) to threads that print them, and writes their output in the order of the input.
+/// Gives batches of the input (``EventBatch``) to threads that print them, and writes their output in the order of the input.
 ///
-/// The number of work units in memory is limited, even if the input is large or the output is slow. The output of a thread waits in memory
+/// The number of batches in memory is limited, even if the input is large or the output is slow. The output of a thread waits in memory
 /// for its turn to be written. If it becomes too large for that, the thread waits for its turn too, and then writes the output while it
 /// prints.
 ///
 /// Only one thread writes at a time, also to a file: the kernel locks the file, so that two threads would be slower.
 final class Pipeline: @unchecked Sendable {
     // Mutable state is used only inside the monitor; `output`, `rows` and `transactions` only by the thread whose turn it is.
-    /// The total size of all work units, unless a single one is larger.
+    /// The total size of all batches, unless a single one is larger.
     private static let maxBytes = 8 << 20
-    /// A work unit with more memory is not reused.
-    private static let maxKeptBytes = 2 * WorkUnit.maxBytes
-    /// The number of work units that exist at a time, and are reused: enough that no thread waits for one, and few enough to stay in
+    /// A batch with more memory is not reused.
+    private static let maxKeptBytes = 2 * EventBatch.maxBytes
+    /// The number of batches that exist at a time, and are reused: enough that no thread waits for one, and few enough to stay in
     /// the processor's cache.
     private let maxUnits: Int
 
     private let monitor = Monitor()
     private let output: ResultFile
-    /// The work units to print, in order.
-    private var queue: [WorkUnit] = []
-    private var spare: [WorkUnit] = []
+    /// The batches to print, in order.
+    private var queue: [EventBatch] = []
+    private var spare: [EventBatch] = []
     private var bytesUnderWay = 0
     private var unitsUnderWay = 0
     private var nextNumber: UInt64 = 0
     private var submitted: UInt64 = 0
-    /// The number of the work unit whose output is written next.
+    /// The number of the batch whose output is written next.
     private var turn: UInt64 = 0
     /// Output that was printed before its turn.
     private var printed: [UInt64: Printed] = [:]
     /// Memory for such output. If there is none, the thread waits for its turn.
     private var sparePrinted: [Printed]
-    /// For each work unit that ends inside a transaction, the state of that transaction.
+    /// For each batch that ends inside a transaction, the state of that transaction.
     private var counts: [UInt64: TransactionState.Counts] = [:]
     /// The first error, by its place in the input. Nothing after it is written.
     private var failure: (number: UInt64, error: ToolError)?
@@ -43,13 +43,13 @@ final class Pipeline: @unchecked Sendable {
     @exclusivity(unchecked) private var rows = RowSummary()
     @exclusivity(unchecked) private var transactions = TransactionSummary()
 
-    /// The result of a work unit.
+    /// The result of a batch.
     private final class Printed {
         var sink = ByteSink(capacity: Printer.sinkBytes)
         var counted = Counted()
     }
 
-    /// The counts of a work unit, or of its intact part.
+    /// The counts of a batch, or of its intact part.
     private struct Counted {
         var rows = RowSummary()
         var transactions: [EndedTransaction] = []
@@ -65,9 +65,9 @@ final class Pipeline: @unchecked Sendable {
 
     // MARK: - For the reader
 
-    /// An empty work unit to fill, for ``submit(_:)``.
-    func make(in file: InspectedFile, isContinued: Bool) -> WorkUnit {
-        let work = monitor.locked { spare.popLast() } ?? WorkUnit()
+    /// An empty batch to fill, for ``submit(_:)``.
+    func make(in file: InspectedFile, isContinued: Bool) -> EventBatch {
+        let work = monitor.locked { spare.popLast() } ?? EventBatch()
         work.begin(nextNumber, in: file, isContinued: isContinued)
         nextNumber += 1
         return work
@@ -81,7 +81,7 @@ final class Pipeline: @unchecked Sendable {
         monitor.locked { while bytesUnderWay > 0, bytesUnderWay + byteCount > Self.maxBytes { monitor.wait() } }
     }
 
-    func submit(_ work: WorkUnit) {
+    func submit(_ work: EventBatch) {
         makeRoom(for: work.byteCount)
         monitor.locked {
             while unitsUnderWay >= maxUnits { monitor.wait() }
@@ -122,24 +122,24 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    private func take() -> WorkUnit? {
+    private func take() -> EventBatch? {
         monitor.locked {
             while queue.isEmpty, !isClosed { monitor.wait() }
             return queue.isEmpty ? nil : queue.removeFirst()
         }
     }
 
-    /// Whether the output of work unit `number` will not be written, because of an error in an earlier work unit.
+    /// Whether the output of batch `number` will not be written, because of an error in an earlier batch.
     private func isPointless(_ number: UInt64) -> Bool { monitor.locked { failure.map { $0.number < number } ?? false } }
 
-    /// Waits for the turn of work unit `number`, and writes its output up to now. This is for work units whose output is too large to wait in
+    /// Waits for the turn of batch `number`, and writes its output up to now. This is for batches whose output is too large to wait in
     /// memory.
     func write(_ bytes: RawSpan, of number: UInt64) {
         monitor.locked { while turn != number { monitor.wait() } }
         pass(bytes, of: number)
     }
 
-    /// Passes on the state of a transaction at the end of work unit `number`. The next work unit continues the transaction.
+    /// Passes on the state of a transaction at the end of batch `number`. The next batch continues the transaction.
     private func report(_ count: TransactionState.Counts, endOf number: UInt64) {
         monitor.locked {
             counts[number] = count
@@ -147,7 +147,7 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Waits until the work unit before has been printed, and returns the state of the transaction at its end.
+    /// Waits until the batch before has been printed, and returns the state of the transaction at its end.
     func counts(before number: UInt64) -> TransactionState.Counts {
         monitor.locked {
             while true {
@@ -160,7 +160,7 @@ final class Pipeline: @unchecked Sendable {
     /// Lets the reader know that no more events are printed.
     func stop() { monitor.locked { isEnough = true } }
 
-    private func complete(_ work: WorkUnit, _ sink: inout ByteSink, _ rows: RowSummary, _ error: ToolError?) {
+    private func complete(_ work: EventBatch, _ sink: inout ByteSink, _ rows: RowSummary, _ error: ToolError?) {
         var counted = Counted(rows: rows, transactions: work.transactions)
         if let error {
             note(error, at: work.number)
@@ -185,7 +185,7 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Writes the output of the work unit whose turn it is, and of finished ones after it, and adds their counts.
+    /// Writes the output of the batch whose turn it is, and of finished ones after it, and adds their counts.
     private func passOn(_ bytes: RawSpan, _ counted: Counted, of number: UInt64) {
         pass(bytes, of: number)
         count(counted, of: number)
@@ -212,11 +212,11 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Gives the turn to the next work unit. Returns the result of that work unit if it was printed already.
+    /// Gives the turn to the next batch. Returns the result of that batch if it was printed already.
     private func advance() -> Printed? {
         monitor.locked {
             turn += 1
-            // Only the work unit that was just written could need this state.
+            // Only the batch that was just written could need this state.
             if turn > 1 { counts[turn - 2] = nil }
             monitor.changed()
             return printed.removeValue(forKey: turn)

@@ -1,9 +1,9 @@
 import BinlogInput
 import Common
 
-/// Prints work units of the input on one thread, into ``Printer/sink``.
+/// Prints batches of the input on one thread, into ``Printer/sink``.
 struct Printer: ~Copyable {
-    /// If the output of one work unit reaches this size, the thread waits for its turn to write it.
+    /// If the output of one batch reaches this size, the thread waits for its turn to write it.
     static let sinkBytes = 2 << 20
 
     let options: PrintOptions
@@ -79,12 +79,12 @@ struct Printer: ~Copyable {
     var path: String { file.path }
     var input: String { file.input }
 
-    // MARK: - Work units
+    // MARK: - Batches
 
-    /// Prints a work unit.
+    /// Prints a batch.
     ///
     /// - Throws: ``ToolError`` if an event is damaged. Everything before it has been printed.
-    mutating func print(_ work: WorkUnit, in pipeline: Pipeline) throws(ToolError) {
+    mutating func print(_ work: EventBatch, in pipeline: Pipeline) throws(ToolError) {
         let number = work.number
         sink.drain = { pipeline.write($0, of: number) }
         defer { sink.drain = nil }
@@ -100,7 +100,7 @@ struct Printer: ~Copyable {
         if work.isContinued || !context.isEmpty { transaction.offset = work.transactionOffset }
         if work.isContinued {
             if dependsOnCounts { transaction.counts = pipeline.counts(before: work.number) }
-            // Without a filter, this line was printed before the first event of the transaction, in an earlier work unit.
+            // Without a filter, this line was printed before the first event of the transaction, in an earlier batch.
             if showsEveryEvent || transaction.counts.isIntroduced { transaction.heading.removeAll() }
         } else {
             // Nothing of the context was printed.
@@ -126,7 +126,7 @@ struct Printer: ~Copyable {
         if isEnough { pipeline.stop() }
     }
 
-    /// Whether the output for a transaction depends on the output in the work unit before.
+    /// Whether the output for a transaction depends on the output in the batch before.
     private var dependsOnCounts: Bool {
         options.format == .json || options.format == .transactions || !selectsAll && (options.format == .text || options.format == .sql)
     }
@@ -281,7 +281,7 @@ struct Printer: ~Copyable {
         open(transaction.xid.isEmpty ? RedoScript.begin : Array("XA START ".utf8) + transaction.xid, place)
     }
 
-    /// Keeps the statement for the rows after it. A statement that is too long for the context of later work units is not kept at all, so
+    /// Keeps the statement for the rows after it. A statement that is too long for the context of later batches is not kept at all, so
     /// that all of its rows have the same output.
     private mutating func takeRowsQuery(
         _ header: EventHeader, _ event: RawSpan, _ checksum: ChecksumAlgorithm
@@ -400,7 +400,7 @@ struct Printer: ~Copyable {
         }
         guard let table else { return }
         let rows = options.rows.take(table)
-        if case .untold = rows, !selectsChanges { reportNameless(table) }
+        if case .undecidable = rows, !selectsChanges { reportNameless(table) }
         let counts = options.format == .summary ? summary.counts(of: table) : nil
         let printing = TablePrinting(table, rows, counts: counts, isForSQL: options.format == .sql)
         tables.insert(printing, for: table.tableID, weight: table.columns.count)

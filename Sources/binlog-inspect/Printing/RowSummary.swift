@@ -13,12 +13,12 @@ struct RowSummary {
     private(set) var pieceCount: UInt64 = 0
     private(set) var unfinishedCount: UInt64 = 0
     private(set) var notes: [String] = []
-    private(set) var untoldNoteCount: UInt64 = 0
+    private(set) var omittedNoteCount: UInt64 = 0
     var intervals = IntervalSummary()
 
     mutating func add(_ note: Note) {
         if note.kind == .unfinished { unfinishedCount += 1 }
-        if notes.count < Self.maxNotes { notes.append(note.text) } else { untoldNoteCount += 1 }
+        if notes.count < Self.maxNotes { notes.append(note.text) } else { omittedNoteCount += 1 }
     }
 
     mutating func add(lossOf type: EventType) {
@@ -44,7 +44,7 @@ struct RowSummary {
         unfinishedCount += other.unfinishedCount
         let room = Self.maxNotes - notes.count
         notes += other.notes.prefix(room)
-        untoldNoteCount += other.untoldNoteCount + UInt64(max(0, other.notes.count - room))
+        omittedNoteCount += other.omittedNoteCount + UInt64(max(0, other.notes.count - room))
     }
 
     /// Returns what was counted since the last call.

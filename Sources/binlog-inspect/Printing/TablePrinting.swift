@@ -49,7 +49,7 @@ final class TablePrinting {
         jsonName = sink.bytes.array
         if case .matching(let found) = rows { condition = found } else { condition = nil }
         isWanted = condition != nil
-        lacksNames = if case .untold = rows { true } else { false }
+        lacksNames = if case .undecidable = rows { true } else { false }
         hasJSON = map.columns.contains { $0.type == .json }
         sql = isForSQL && isWanted ? RedoTable(map) : nil
     }

@@ -69,7 +69,7 @@ struct TransactionState: ~Copyable {
 }
 
 extension TransactionState {
-    /// The state of a transaction that continues in the next work unit.
+    /// The state of a transaction that continues in the next batch.
     struct Counts {
         /// Row changes up to now, selected or not.
         var rows: UInt64 = 0

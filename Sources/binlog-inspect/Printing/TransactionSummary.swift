@@ -105,7 +105,7 @@ struct TransactionSummary {
         guard !rows.notes.isEmpty else { return }
         text.append("\nnotes\n")
         for note in rows.notes { text.append(text: "  \(note.onOneLine)\n") }
-        if rows.untoldNoteCount > 0 { text.append(text: "  and \(rows.untoldNoteCount) more\n") }
+        if rows.omittedNoteCount > 0 { text.append(text: "  and \(rows.omittedNoteCount) more\n") }
     }
 
     private static let maxSteps = 20

@@ -23,7 +23,7 @@ extension ConditionCompiler {
         case .timestamp, .oldTimestamp, .mariaTimestamp: return .dateTime(try dateTime(value, comparison, column, hasZone: true))
         case .time, .oldTime, .mariaTime: return .time(try time(value, column))
         case .enumeration where column.column.labels.isEmpty, .set where column.column.labels.isEmpty:
-            guard value.text.map({ ExactNumber(Array($0.utf8)) != nil }) ?? true else { throw untoldLabels(value, column) }
+            guard value.text.map({ ExactNumber(Array($0.utf8)) != nil }) ?? true else { throw unknownLabels(value, column) }
             return try integer(value, column)
         case .enumeration where column.masks(value), .set where column.masks(value): throw maskedLabels(value, column)
         case .enumeration:
@@ -163,7 +163,7 @@ extension ConditionCompiler {
 
     private static var maxLabels: Int { 20 }
 
-    func untoldLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
+    func unknownLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
         error(
             at: value.place,
             "the binlog does not name the values of `\(column.name)` of \(tableName) (binlog_row_metadata was not FULL); add a --schema "

@@ -79,7 +79,7 @@ struct ConditionCompiler {
         case .binary, .fixedBinary, .compressed(_, isText: false): isBinary = true
         case .float, .double, .bit, .year, .geometry, .vector, .null:
             throw error(at: value.place, "LIKE is for text, and `\(column.name)` of \(tableName) is not text")
-        case .enumeration where column.column.labels.isEmpty, .set where column.column.labels.isEmpty: throw untoldLabels(value, column)
+        case .enumeration where column.column.labels.isEmpty, .set where column.column.labels.isEmpty: throw unknownLabels(value, column)
         case .enumeration where column.masks(value), .set where column.masks(value): throw maskedLabels(value, column)
         default: isBinary = false
         }

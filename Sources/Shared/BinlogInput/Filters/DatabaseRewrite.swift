@@ -67,18 +67,20 @@ package final class DatabaseRewrite: Sendable {
     private static func takeName(_ text: inout Substring) -> String? {
         text = text.drop { $0 == " " }
         var name = ""
-        if text.first == "`" {
-            text.removeFirst()
+        // A backtick and an accent after it are one Character.
+        if text.unicodeScalars.first == "`" {
+            var rest = text.unicodeScalars.dropFirst()
             while true {
-                guard let character = text.popFirst() else { return nil }
-                if character == "`" {
+                guard let scalar = rest.first else { return nil }
+                rest = rest.dropFirst()
+                if scalar == "`" {
                     // Two backticks stand for one.
-                    guard text.first == "`" else { break }
-                    text.removeFirst()
+                    guard rest.first == "`" else { break }
+                    rest = rest.dropFirst()
                 }
-                name.append(character)
+                name.unicodeScalars.append(scalar)
             }
-            text = text.drop { $0 == " " }
+            text = Substring(rest).drop { $0 == " " }
         } else {
             let end = text.firstRange(of: arrow)?.lowerBound ?? text.endIndex
             name = String(text[..<end])
@@ -89,7 +91,7 @@ package final class DatabaseRewrite: Sendable {
     }
 
     private static func quoted(_ name: String) -> String {
-        let isPlain = !name.contains(arrow) && !name.contains("`") && name.first != " "
+        let isPlain = !name.contains(arrow) && !name.unicodeScalars.contains("`") && name.first != " "
         return isPlain ? name : SQLText.identifier(name)
     }
 

@@ -10,8 +10,8 @@ package struct Glob: Hashable, Sendable {
     private let wildcards: WildcardPattern
 
     package init(_ pattern: String) {
-        let isQuoted = pattern.utf8.count > 1 && pattern.hasPrefix("`") && pattern.hasSuffix("`")
-        let name = isQuoted ? SQLText.name(betweenBackticks: String(pattern.dropFirst().dropLast())) : pattern
+        let isQuoted = pattern.utf8.count > 1 && pattern.unicodeScalars.first == "`" && pattern.unicodeScalars.last == "`"
+        let name = isQuoted ? SQLText.name(betweenBackticks: String(pattern.unicodeScalars.dropFirst().dropLast())) : pattern
         self.pattern = Array(name.utf8)
         wildcards = WildcardPattern(name, .glob)
     }

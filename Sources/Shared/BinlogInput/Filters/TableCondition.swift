@@ -35,7 +35,7 @@ package enum WantedRows: Sendable {
     /// None: the table is not selected, or it does not have a column of a condition.
     case nothing
     /// It is not known which rows match: a condition names a column, but the names of the table's columns are not known.
-    case untold
+    case undecidable
     case matching(TableCondition)
 }
 
@@ -47,8 +47,8 @@ extension RowFilter {
         guard wants(database: map.database, table: map.table) else { return .nothing }
         guard !conditions.isEmpty else { return .matching(TableCondition([], columns: [], sightings)) }
         guard let indices = indices(in: map) else {
-            let isUntold = conditions.allSatisfy { $0.columns.allSatisfy { $0.index(in: map) != nil || $0.mayBeNameless(in: map) } }
-            return isUntold ? .untold : .nothing
+            let isUndecidable = conditions.allSatisfy { $0.columns.allSatisfy { $0.index(in: map) != nil || $0.mayBeNameless(in: map) } }
+            return isUndecidable ? .undecidable : .nothing
         }
         var expressions: [LogicalExpression<ColumnTest>] = []
         var columns: [(index: Int, name: String)] = []

@@ -44,15 +44,16 @@ extension String {
         return parts.isEmpty ? [""] : parts
     }
 
-    fileprivate func split(outsideBackticksAt separator: Character, maxSplits: Int = .max) -> [String] {
+    fileprivate func split(outsideBackticksAt separator: Unicode.Scalar, maxSplits: Int = .max) -> [String] {
         var parts = [""]
         var isQuoted = false
-        for character in self {
-            if character == "`" { isQuoted.toggle() }
-            if character == separator, !isQuoted, parts.count <= maxSplits {
+        // A backtick and an accent after it are one Character.
+        for scalar in unicodeScalars {
+            if scalar == "`" { isQuoted.toggle() }
+            if scalar == separator, !isQuoted, parts.count <= maxSplits {
                 parts.append("")
             } else {
-                parts[parts.count - 1].append(character)
+                parts[parts.count - 1].unicodeScalars.append(scalar)
             }
         }
         return parts

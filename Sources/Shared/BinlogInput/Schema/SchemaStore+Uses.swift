@@ -1,7 +1,9 @@
 import Common
 
 extension SchemaStore {
-    /// Sets the ``ColumnUse`` of an event's columns, according to the table of today. The event must have its names and its fate.
+    /// Sets the ``ColumnUse`` of an event's columns, according to the table of today.
+    ///
+    /// The columns must have their names. If the table was altered after the event, ``TableMapEvent/fate`` must say what became of it.
     ///
     /// - Returns: False if the schema does not have the table.
     package func markUses(in map: inout TableMapEvent) -> Bool {
@@ -9,8 +11,8 @@ extension SchemaStore {
         var places = map.columns.map { (name: $0.name, isRedefined: false) }
         if case .exists(let today)? = map.fate {
             name = Name(database: today.database, table: today.table)
-            for (index, fate) in zip(places.indices, today.fates) {
-                guard case .kept(let column) = fate else { continue }
+            for (index, later) in zip(places.indices, today.fates) {
+                guard case .kept(let column) = later else { continue }
                 places[index] = (column.name, today.columns[column.index].redefinedBy != nil)
             }
         }

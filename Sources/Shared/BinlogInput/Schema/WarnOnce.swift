@@ -6,7 +6,7 @@ import Synchronization
 package final class WarnOnce: @unchecked Sendable {  // `write` is thread-safe: it writes whole lines.
     package static let maxCount = 1000
 
-    private let told = Mutex<Set<String>>([])
+    private let reported = Mutex<Set<String>>([])
     private let write: (String) -> Void
 
     /// - Parameter write: writes a line to stderr. Any thread calls it.
@@ -16,9 +16,9 @@ package final class WarnOnce: @unchecked Sendable {  // `write` is thread-safe: 
     ///   - subject: what the line is about. There is one line for each subject.
     ///   - line: made only if it is reported.
     package func logLine(about subject: String, _ line: @autoclosure () -> String) {
-        let isLast = told.withLock { told -> Bool? in
-            guard told.count < Self.maxCount, told.insert(subject).inserted else { return nil }
-            return told.count == Self.maxCount
+        let isLast = reported.withLock { reported -> Bool? in
+            guard reported.count < Self.maxCount, reported.insert(subject).inserted else { return nil }
+            return reported.count == Self.maxCount
         }
         guard let isLast else { return }
         write(line())

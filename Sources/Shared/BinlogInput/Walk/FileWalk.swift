@@ -61,7 +61,7 @@ package struct FileWalk: ~Copyable {
     package private(set) var isWanted = false
     private var unfinished: String?
     private var unknownType: UInt8?
-    private var toldTypes: Set<UInt8> = []
+    private var reportedTypes: Set<UInt8> = []
 
     /// - Parameters:
     ///   - progress: shared by the files of a log.
@@ -228,7 +228,7 @@ package struct FileWalk: ~Copyable {
             return try boundary.consume(header, head: reader.head, checksum: reader.checksum)
         } catch {
             guard error.code == .unsupported else { throw error }
-            if toldTypes.insert(header.type.rawValue).inserted { unknownType = header.type.rawValue }
+            if reportedTypes.insert(header.type.rawValue).inserted { unknownType = header.type.rawValue }
             return boundary.isOpen ? .continues : .outside
         }
     }

@@ -13,7 +13,7 @@ extension Printer {
             if place.isUncommitted, transaction.heading.count > 0 { transaction.heading.append("# [uncommitted]\n") }
             return beginSQL()
         }
-        // Without a place, the event is only context. The work unit before has printed it.
+        // Without a place, the event is only context. The batch before has printed it.
         transaction.counts.isOpen = true
         transaction.counts.isIntroduced = true
     }
@@ -69,9 +69,9 @@ extension Printer {
     /// The XA END that the open transaction still needs.
     private var xaEnd: [UInt8] { transaction.hasXAEnded ? [] : Array("XA END ".utf8) + transaction.xid + Array(";\n".utf8) }
 
-    /// Restores the session state in which every work unit begins.
+    /// Restores the session state in which every batch begins.
     ///
-    /// - Parameter wasEnough: whether the limit was reached before this work unit.
+    /// - Parameter wasEnough: whether the limit was reached before this batch.
     mutating func settleSQL(wasEnough: Bool) {
         if isEnough, !wasEnough { cutSQL() }
         pending.removeAll()

@@ -80,7 +80,7 @@ extension Printer {
 
     private mutating func enterState(of query: borrowing QueryEvent, _ header: EventHeader) throws(CodecError) {
         comparison.removeAll()
-        try SQLSession.append(query, header, isMariaDB: isMariaDB, to: &comparison)
+        try StatementSettings.append(query, header, isMariaDB: isMariaDB, to: &comparison)
         guard !comparison.bytes.isEqual(to: sessionState.bytes) else { return }
         sink.append(comparison)
         swap(&comparison, &sessionState)

@@ -1,15 +1,15 @@
 import BinlogInput
 import Common
 
-/// A work unit is a part of the input that one thread prints. It has whole selected events in order, and the earlier events that are needed
+/// A batch is a part of the input that one thread prints. It has whole selected events in order, and the earlier events that are needed
 /// to read them.
 ///
 /// Only one thread has it at a time: first the one that fills it, then the one that prints it. The compiler does not check this, because
 /// its properties are used for every event.
-final class WorkUnit: @unchecked Sendable {
-    /// An item of the work unit.
+final class EventBatch: @unchecked Sendable {
+    /// An item of the batch.
     enum Item {
-        /// Consecutive events in ``WorkUnit/bytes``. The first one begins at `offset` in its file.
+        /// Consecutive events in ``EventBatch/bytes``. The first one begins at `offset` in its file.
         case events(Range<Int>, offset: UInt64, isUncommitted: Bool)
         /// A line about the file, for formats with comments.
         case comment(String)
@@ -23,23 +23,23 @@ final class WorkUnit: @unchecked Sendable {
         case epilogue
     }
 
-    /// If a work unit has at least this many bytes, it ends after the current transaction.
+    /// If a batch has at least this many bytes, it ends after the current transaction.
     static let wantedBytes = 256 << 10
-    /// If a work unit has at least this many bytes, it ends after the current event, even inside a transaction.
+    /// If a batch has at least this many bytes, it ends after the current event, even inside a transaction.
     static let maxBytes = 1 << 20
-    /// If a work unit has at least this many transactions for the summary, it ends after the current one, even if it has few bytes.
+    /// If a batch has at least this many transactions for the summary, it ends after the current one, even if it has few bytes.
     static let maxTransactions = 4096
 
-    /// The number of the work unit, from 0.
+    /// The number of the batch, from 0.
     private(set) var number: UInt64 = 0
     private(set) var file = InspectedFile(path: "")
     /// Whether it begins inside a transaction.
     private(set) var isContinued = false
     /// The offset in the file of the transaction inside which it begins.
     var transactionOffset: UInt64 = 0
-    /// Whether it ends inside a transaction, which continues in the next work unit.
+    /// Whether it ends inside a transaction, which continues in the next batch.
     var isCutShort = false
-    /// Events of the open transaction from before the work unit, which are not printed again.
+    /// Events of the open transaction from before the batch, which are not printed again.
     var context = ByteSink(capacity: 1 << 10)
     /// The file whose format these events have, if that is not ``file``.
     var contextFile: InspectedFile?
@@ -53,7 +53,7 @@ final class WorkUnit: @unchecked Sendable {
         return closedItems
     }
     private var commentByteCount = 0
-    /// Counts of the transactions that end in the work unit.
+    /// Counts of the transactions that end in the batch.
     @exclusivity(unchecked) var transactions: [EndedTransaction] = []
 
     var isEmpty: Bool { closedItems.isEmpty && open.events.isEmpty && transactions.isEmpty }
@@ -115,7 +115,7 @@ final class WorkUnit: @unchecked Sendable {
     }
 }
 
-/// What all events of a work unit have in common.
+/// What all events of a batch have in common.
 final class InspectedFile: Sendable {
     /// The path on the command line; `-` for stdin. The URL of a server has no user here.
     let path: String

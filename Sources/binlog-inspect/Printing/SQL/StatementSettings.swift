@@ -10,7 +10,7 @@ struct SessionChecks {
 }
 
 /// The session state in which a statement of the binlog was executed, as SQL.
-struct SQLSession {
+struct StatementSettings {
     /// Bits of sql_mode that MySQL 8 does not accept any more: those up to MYSQL40, and NO_AUTO_CREATE_USER.
     private static let removedModes: UInt64 = 0x1003_ff00
 
