@@ -1,9 +1,9 @@
 import Common
 
-/// Why `flashback --rewind` cannot undo transactions on a server, however often it is repeated. `flashback` prints it as its last line, and the
-/// node that has started it reads that line.
+/// Why `flashback --rewind` cannot undo transactions on a server, however often it is repeated. The node that has started it reads
+/// its ``record``.
 package struct RewindRefusal: Error, Hashable, Sendable {
-    /// What a person can do.
+    /// What a person can do. The raw values are the codes in a ``RewindRefusal/record``.
     package enum Kind: String, CaseIterable, Sendable {
         /// The binlog does not have enough to undo a transaction.
         case transaction
@@ -23,18 +23,39 @@ package struct RewindRefusal: Error, Hashable, Sendable {
         self.reason = reason
     }
 
-    /// Reads a line of `flashback`; nil if it is not a refusal.
-    package init?(line: some StringProtocol) {
+    /// Finds the refusal in the lines that `flashback` has printed; nil if there is none.
+    package init?(lines: [Substring]) {
+        guard let found = lines.last(where: Self.isRecord).map(Self.parse(record:)) ?? lines.last.flatMap(Self.parse(text:)) else {
+            return nil
+        }
+        self = found
+    }
+
+    private static let recordPrefix = "rewind-refusal\t"
+
+    /// The line for a node: a tag, the code and the reason, with tabs between them.
+    package var record: String { "\(Self.recordPrefix)\(kind.rawValue)\t\(reason.onOneLine)" }
+
+    /// Whether a line is a ``record``. All lines for people begin with the name of the program.
+    package static func isRecord(_ line: Substring) -> Bool { line.hasPrefix(recordPrefix) }
+
+    /// A code of a newer release is still a refusal, so that the node does not repeat the rewind forever.
+    private static func parse(record: Substring) -> RewindRefusal {
+        let fields = record.dropFirst(recordPrefix.count)
+        let code = fields.prefix { $0 != "\t" }
+        return RewindRefusal(Kind(rawValue: String(code)) ?? .other, String(fields.dropFirst(code.count + 1)))
+    }
+
+    /// The fallback for a `flashback` of release 0.6.0 or older, which prints no record.
+    private static func parse(text: Substring) -> RewindRefusal? {
         for kind in Kind.allCases {
-            let start = "flashback: \(RewindRefusal(kind, "").text)"
-            guard line.hasPrefix(start) else { continue }
-            self.init(kind, String(line.dropFirst(start.count)))
-            return
+            let start = "flashback: cannot rewind (\(kind.rawValue)): "
+            if text.hasPrefix(start) { return RewindRefusal(kind, String(text.dropFirst(start.count))) }
         }
         return nil
     }
 
-    /// The line, without the name of the program.
+    /// The line for people, without the name of the program. Nodes of release 0.6.0 or older need it in this form, as the last line.
     package var text: String { "cannot rewind (\(kind.rawValue)): \(reason)" }
 }
 

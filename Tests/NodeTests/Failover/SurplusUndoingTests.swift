@@ -73,11 +73,21 @@ import Testing
     @Test("a refusal of flashback holds the server with its whole reason and with what to do", arguments: RewindRefusal.Kind.allCases)
     func refusals(kind: RewindRefusal.Kind) throws {
         let reason = String(repeating: "long ", count: 100) + "end"
-        let refusal = try #require(RewindRefusal(line: "flashback: " + RewindRefusal(kind, reason).text))
+        let refusal = try #require(RewindRefusal(lines: [RewindRefusal(kind, reason).record[...], "flashback: any wording"]))
         let error = HoldReason(server: "db1").refused(refusal, savedAt: "here")
         #expect(error.needsPerson && error.reason.contains(reason) && error.reason.contains("kingbus-ctl servers rejoin db1"))
         #expect(error.reason.contains("Give it a new copy of another server's data") == (kind != .privilege))
         #expect(error.reason.contains("servers trim") == (kind == .transaction))
-        #expect(RewindRefusal(line: "flashback: \(reason)") == nil)
+        #expect(RewindRefusal(lines: ["flashback: \(reason)"]) == nil)
+    }
+
+    @Test("a node and a flashback of neighbouring releases understand each other's refusals")
+    func neighbouringReleases() {
+        let refusal = RewindRefusal(.data, "the row is gone")
+        let released = "flashback: cannot rewind (data): the row is gone"
+        #expect(RewindRefusal(lines: [released[...]]) == refusal)
+        #expect("flashback: \(refusal.text)" == released)
+        #expect(refusal.record == "rewind-refusal\tdata\tthe row is gone")
+        #expect(RewindRefusal(lines: ["rewind-refusal\tnewer\twhy"]) == RewindRefusal(.other, "why"))
     }
 }

@@ -154,13 +154,15 @@ struct SurplusUndoing {
         do { result = try program.run(within: Self.flashbackMinutes * 60_000, stopper: target.tools.stopper) } catch {
             throw ServerTaskError(reason: error.description)
         }
-        let lines = result.output.split(separator: "\n")
+        let printed = result.output.split(separator: "\n")
+        let lines = printed.filter { !RewindRefusal.isRecord($0) }
         for line in lines.prefix(20) { target.tools.logger.warning("\(target.name): \(line)") }
         if !lines.isEmpty {
-            _ = FileManager.default.createFile(atPath: output, contents: Data(result.output.utf8), attributes: [.posixPermissions: 0o640])
+            let text = lines.joined(separator: "\n") + "\n"
+            _ = FileManager.default.createFile(atPath: output, contents: Data(text.utf8), attributes: [.posixPermissions: 0o640])
         }
         guard result.ending != .exited(0) else { return nil }
-        if let refusal = lines.last.flatMap({ RewindRefusal(line: $0) }) { return refusal }
+        if let refusal = RewindRefusal(lines: printed) { return refusal }
         if case .exited(let code) = result.ending {
             throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(lines.last ?? "no reason")")
         }
