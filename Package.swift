@@ -216,7 +216,7 @@ let package = Package(
         // Undoes the row changes of a binlog: as SQL, as a binlog, or on a server.
         module(
             "Undo", in: "Sources/Jobs",
-            ["Archive", "BinlogInput", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
+            ["Archive", "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
 
         // MARK: - Programs
 
@@ -246,7 +246,10 @@ let package = Package(
         // The command line of the job Undo.
         program(
             "flashback",
-            ["BinlogInput", "ClusterAPI", "Common", "MySQLWire", "Terminal", "ToolArguments", "Undo", argumentParser, nioCore, nioPosix]),
+            [
+                "BinlogInput", "ClusterAPI", "Common", "Job", "MySQLWire", "Terminal", "ToolArguments", "Undo", argumentParser, nioCore,
+                nioPosix,
+            ]),
 
         // MARK: - Tests
 
@@ -303,7 +306,10 @@ let package = Package(
         // flashback, with small files.
         tests(
             "FlashbackTests",
-            ["BinlogInput", "BinlogReader", "Common", "LogFormat", "TestSupport", "ToolArguments", "Undo", "flashback", argumentParser]),
+            [
+                "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "Terminal", "TestSupport",
+                "ToolArguments", "Undo", "flashback", argumentParser,
+            ]),
         // The programs, with real MySQL and MariaDB servers.
         tests(
             "IntegrationTests",

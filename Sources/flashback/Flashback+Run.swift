@@ -3,6 +3,7 @@ import BinlogInput
 import ClusterAPI
 import Common
 import Glibc
+import Job
 import Terminal
 import Undo
 
@@ -14,9 +15,10 @@ extension Flashback {
         signal(SIGPIPE, SIG_IGN)
         var job = try job()
         if let warning = filter.timeZoneWarning { job.logLine(.warning, warning) }
-        guard job.confirm(try filter.times(), mayAsk: !target.yes) else { throw ExitCode.failure }
+        let times = try filter.times()
         let code: ExitCode
         do throws(ToolError) {
+            try job.confirm(times, mayAsk: !target.yes)
             // --old-schema describes the beginning of the inputs, so no segment may be left out.
             let selection = oldSchema == nil ? job.engine.transactions : TransactionFilter()
             job.engine.archives = try archive.open(inputs, selecting: selection, logLine: notice)
@@ -52,7 +54,8 @@ extension Flashback {
     }
 
     private func job() throws -> UndoJob {
-        var job = UndoJob(try engine(), inputs: inputs)
+        let dialogue = Dialogue(tool: "flashback", logLevel: logLevel, isDryRun: target.dryRun, isConfirmed: target.isConfirmed)
+        var job = UndoJob(try engine(), inputs: inputs, dialogue: dialogue)
         job.target = target.settings
         job.repairSettings = target.repairSettings
         job.outputFile = outputFile
@@ -63,9 +66,6 @@ extension Flashback {
         if let notIn { job.keptTransactions = { () throws(ToolError) in try transactions(ofCluster: notIn) } }
         job.arguments = Array(CommandLine.arguments.dropFirst())
         job.hasRelativeTimes = filter.hasRelativeTimes
-        job.isDryRun = target.dryRun
-        job.isConfirmed = target.isConfirmed
-        job.logLevel = logLevel
         return job
     }
 
@@ -89,16 +89,11 @@ extension ExitCode {
         self =
             switch outcome {
             case .done: .success
-            case .declined: .failure
             case .irreversible: ExitCode(3)
             case .undecidable: ExitCode(4)
             case .conflicts: .conflict
             }
     }
 
-    init(_ code: ToolError.Code) {
-        // The codes of sysexits.h: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_TEMPFAIL, EX_NOPERM.
-        let codes: [ToolError.Code: Int32] = [.usage: 64, .damaged: 65, .unreachable: 69, .timedOut: 75, .notPermitted: 77]
-        self = code == .conflict ? .conflict : codes[code].map { ExitCode($0) } ?? .failure
-    }
+    init(_ code: ToolError.Code) { self = code == .conflict ? .conflict : ExitCode(code.exitCode) }
 }

@@ -59,7 +59,7 @@ extension Flashback {
                     + "\(fixed.joined(separator: " ")); or use --repair instead of --apply, which lists the changes and asks")
         }
         if let notIn {
-            do throws(ClusterError) { _ = try AdminClient.endpoints(parsing: notIn) } catch { throw ValidationError("--not-in: \(error)") }
+            do throws(ToolError) { _ = try AdminClient.endpoints(parsing: notIn) } catch { throw ValidationError("--not-in: \(error)") }
             guard hasOnlyGTIDFilter, engine.transactions.included == nil
             else { throw ValidationError("--not-in selects exactly the transactions that the cluster lacks; leave out the other filters") }
         }

@@ -8,34 +8,22 @@ import Terminal
 enum HeldTransactions {
     /// Returns everything that the cluster has committed. This waits for the answers.
     static func ask(_ addresses: String, tokenFile: String?, authority: String?, logLevel: LogLevel) throws(ToolError) -> CommittedSet {
-        let result: Result<CommittedSet, ClusterError>
+        let result: Result<CommittedSet, ToolError>
         do {
             result = try MultiThreadedEventLoopGroup.singleton.any().makeFutureWithTask {
-                do throws(ClusterError) {
+                do throws(ToolError) {
                     let endpoints = try AdminClient.endpoints(parsing: addresses)
                     let set = try await AdminClient.with(
                         endpoints, token: try tokenFile.map(SecretFile.read), authority: authority, tool: "flashback", option: "--not-in",
                         logLevel: logLevel
-                    ) { client async throws(ClusterError) in try await client.committedSet() }
+                    ) { client async throws(ToolError) in try await client.committedSet() }
                     return .success(set)
                 } catch { return .failure(error) }
             }.wait()
         } catch { throw ToolError(.failure, file: "--not-in", "the cluster cannot be asked: \(error)") }
-        do { return try result.get() } catch { throw ToolError(error) }
-    }
-}
-
-extension ToolError {
-    /// The error for a cluster's nodes.
-    fileprivate init(_ error: ClusterError) {
-        let code: Code =
-            switch error.code {
-            case .damaged: .damaged
-            case .unreachable: .unreachable
-            case .timedOut: .timedOut
-            case .notPermitted: .notPermitted
-            case .failure, .usage: .failure
-            }
-        self.init(code, file: "--not-in", error.description)
+        do { return try result.get() } catch {
+            // If a node calls the request wrong, the user's command line is not the cause.
+            throw ToolError(error.code == .usage ? .failure : error.code, file: "--not-in", error.description)
+        }
     }
 }

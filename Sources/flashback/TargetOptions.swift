@@ -24,7 +24,7 @@ struct TargetOptions: ParsableArguments {
                 + "ask, and put back the columns that they changed. Later changes stay.", valueName: "URL"))
     var repair: String?
 
-    @Flag(help: "With --repair or --apply: do not ask.")
+    @Flag(help: "Do not ask. --repair needs this without a terminal; --apply asks only on a terminal.")
     var yes = false
 
     @Option(
@@ -69,7 +69,10 @@ struct TargetOptions: ParsableArguments {
     @Flag(help: "With --verify: compare the rows with their values before the first change, to check an undoing by SQL or a binlog.")
     var undone = false
 
-    @Flag(help: "With --repair: only print the list and the plan. With --apply: undo everything in one transaction, and roll it back.")
+    @Flag(
+        help: ArgumentHelp(
+            "Print the plan; change no rows, and write no output. --apply without --rewind also undoes everything in one transaction, and "
+                + "rolls it back."))
     var dryRun = false
 
     @Flag(
@@ -130,7 +133,7 @@ struct TargetOptions: ParsableArguments {
         }
         var found = only(
             for: "--repair and --apply", mode?.changesRows == true,
-            ["--dry-run": dryRun, "--disable-log-bin": disableLogBin, "--yes": yes, "--on-conflict": onConflict != nil])
+            ["--disable-log-bin": disableLogBin, "--on-conflict": onConflict != nil])
         found += only(
             for: "--repair", mode == .repair,
             ["--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty, "--trust-values": trustValues])
@@ -144,7 +147,7 @@ struct TargetOptions: ParsableArguments {
             throw ValidationError("--repair, --apply and --verify cannot be combined")
         }
         if let (option, modes) = misplacedOptions.first { throw ValidationError("\(option) is only for \(modes)") }
-        guard !rewind || disableLogBin && !dryRun else { throw ValidationError("--rewind needs --disable-log-bin, and has no --dry-run") }
+        guard !rewind || disableLogBin else { throw ValidationError("--rewind needs --disable-log-bin") }
         guard targetUuid == nil || mode != nil else { throw ValidationError("--target-uuid is only for --repair, --apply and --verify") }
         for url in [url].compactMap(\.self) + replica {
             do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }

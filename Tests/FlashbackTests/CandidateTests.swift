@@ -125,7 +125,7 @@ import ToolArguments
 
     @Test("answers are numbers, ranges, all or nothing")
     func answers() {
-        func answer(_ text: String) -> Console.Answer? { Console.Answer(text, lineCount: 5) }
+        func answer(_ text: String) -> ChoiceAnswer? { ChoiceAnswer(text, lineCount: 5) }
         #expect(answer("1") == .lines([0]) && answer(" 1-3, 5") == .lines([0, 1, 2, 4]) && answer("ALL") == .all)
         #expect(answer("") == .nothing && answer("no") == .nothing)
         for text in ["0", "6", "3-1", "1-", "-1", "y", "all 1", "1-99999999999999999999"] { #expect(answer(text) == nil, "\(text)") }
@@ -152,7 +152,7 @@ import ToolArguments
             ("--repair mysql://a:secret@db1 --table shop.items", "--table shop.items --since -15m"),
             ("--apply mysql://a@db1 --since -10m f", "Z; or use --repair"), ("--apply mysql://a@db1 --part-rows 5 f", "only for --repair"),
             ("--repair mysql://a@db1 --since -1m --part-rows 0", "--part-rows"), ("--repair mysql://a@db1 --since -1m -", "add --yes"),
-            ("--yes f", "only for --repair and --apply"),
+            ("--disable-log-bin f", "only for --repair and --apply"),
             ("--repair mysql://a@db1 --apply mysql://a@db1 --since -1m", "cannot be combined"),
         ])
     func refusals(line: String, advice: String) throws {

@@ -26,11 +26,26 @@ import Testing
         #expect(ByteCount(argument: "64X") == nil && ByteCount(64 << 20).defaultValueDescription == "64MiB")
     }
 
+    private static let modes: [(String, UndoMode)] = [
+        ("", .write), ("--check", .check), ("--apply URL", .apply), ("--repair URL", .repair), ("--apply URL --on-conflict skip", .repair),
+        ("--verify URL", .verify), ("--verify URL --undone", .verifyUndone),
+        ("--apply URL --rewind --disable-log-bin", .rewind(.lastTransactions)),
+        ("--apply URL --rewind --disable-log-bin --while-session 7", .rewind(.selectedTransactions)),
+    ]
+
+    @Test("each mode takes --dry-run and --yes", arguments: modes)
+    func mode(options: String, expected: UndoMode) throws {
+        let line = options.replacing("URL", with: "mysql://admin@db1") + " --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:5 binlog.000012"
+        for extra in [[], ["--dry-run"], ["--yes"]] {
+            let command = try Flashback.parse(line.split(separator: " ").map(String.init) + extra)
+            #expect(command.mode == expected)
+        }
+    }
+
     @Test("options that cannot be combined are refused")
     func contradictions() {
         #expect(!isTaken([]))
         #expect(!isTaken(["--check", "-o", "undo.sql", "binlog.000012"]))
-        #expect(!isTaken(["--dry-run", "binlog.000012"]))
         #expect(!isTaken(["--disable-log-bin", "binlog.000012"]))
         #expect(!isTaken(["--apply", "mysql://admin@db1", "--check", "binlog.000012"]))
         #expect(!isTaken(["--not-in", "http://n1:8707", "--table", "t", "binlog.000012"]))

@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
 import Glibc
+import Job
 import MySQLWire
 import Terminal
 
@@ -27,21 +28,21 @@ extension UndoJob {
                 hint: "use an earlier --since, or fewer filters; times are in UTC without --time-zone, and it is now "
                     + CandidateText.time(UInt64(time(nil))))
         }
-        Console.show(CandidateText.lines(candidates, now: UInt64(time(nil))))
+        dialogue.show(CandidateText.lines(candidates, now: UInt64(time(nil))))
         let isNamed = engine.namesGTIDs
-        if !isNamed { Console.show(CandidateText.warnings(candidates)) }
-        if !isNamed, !isConfirmed { Console.show(RepairText.statements(verdict)) }
+        if !isNamed { dialogue.show(CandidateText.warnings(candidates)) }
+        if !isNamed, !dialogue.isConfirmed { dialogue.show(RepairText.statements(verdict)) }
 
         var indices: Set<Int>?
         switch isNamed ? .all : try choose(among: candidates, undo) {
-        case .nothing: return declined()
+        case .nothing: throw RepairJob.declined
         case .all: break
         case .lines(let chosen): indices = chosen
         }
         if !isNamed || hasRelativeTimes {
             let choice = try Choice(indices, of: candidates, walk)
             // With --yes, the filters have selected exactly these transactions, and their obstacles count.
-            let isExamined = isNamed || isConfirmed
+            let isExamined = isNamed || dialogue.isConfirmed
             var narrowed = engine
             let inputs = try select(choice, in: &narrowed, &command, on: server)
             if !isExamined {
@@ -56,10 +57,10 @@ extension UndoJob {
     }
 
     /// Asks which lines are meant, if there is somebody to ask.
-    private func choose(among candidates: Candidates, _ undo: UndoEngine) throws(ToolError) -> Console.Answer {
+    private func choose(among candidates: Candidates, _ undo: UndoEngine) throws(ToolError) -> ChoiceAnswer {
         let namesWriter = !engine.rows.threads.isEmpty || engine.startPosition > 0 && engine.stopPosition != nil
         let mayBeApplication = !namesWriter && undo.rows.conditions.allSatisfy(\.isChange) && candidates.total.mayHaveSeveralThreads
-        if isConfirmed {
+        if dialogue.isConfirmed {
             guard mayBeApplication else { return .all }
             let options = candidates.total.hasUnknownThread ? "--gtid" : "--gtid or --thread"
             throw ToolError(
@@ -67,14 +68,14 @@ extension UndoJob {
                 "the filters select \(CandidateText.size(candidates.total)), so the application's right writes may be undone, too",
                 hint: "name the accident with \(options); or use --repair without --yes, and choose from the list")
         }
-        guard Console.isInteractive else {
+        guard dialogue.canAsk else {
             guard !namesWriter, candidates.lines.count > 1 else { return .all }
-            Console.show(["The plan for line 1 (to choose another line, use a terminal or more filters):"])
+            dialogue.show(["The plan for line 1 (to choose another line, use a terminal or more filters):"])
             return .lines([0])
         }
-        let answer = Console.askForLines(of: candidates.lines.count)
+        let answer = ChoiceAnswer.ask(lineCount: candidates.lines.count, in: dialogue)
         if answer == .all, mayBeApplication {
-            Console.show(["That is \(CandidateText.size(candidates.total)). The application's right writes may be among them."])
+            dialogue.show(["That is \(CandidateText.size(candidates.total)). The application's right writes may be among them."])
         }
         return answer
     }
@@ -94,7 +95,7 @@ extension UndoJob {
             return inputs
         }
         // Positions cannot say everything that filters can, so a selection that stands is kept.
-        guard !isConfirmed else {
+        guard !dialogue.isConfirmed else {
             if hasRelativeTimes { command.replaceTimes(with: undo.absoluteTimeArguments) }
             return inputs
         }
@@ -132,35 +133,10 @@ extension UndoJob {
 
     /// Shows the plan, asks, and repairs.
     private func run(_ undo: UndoEngine, _ plan: Plan, on server: Target, _ command: RepairCommandLine) throws(ToolError) -> Outcome {
-        let settings = repairSettings
-        let repair = try RepairRun(undo, plan, on: server, settings, logLine: logLine)
-        guard repair.obstacles.isEmpty else {
-            for line in repair.obstacles { logLine(.error, line) }
-            return .irreversible
-        }
-        if !isConfirmed || isDryRun {
-            Console.show(
-                RepairText.plan(try repair.preview(), settings, triggeredTables: repair.triggeredTables, deletesRows: repair.deletesRows))
-            guard !isDryRun, Console.isInteractive else {
-                Console.show(["Nothing was changed. To repair these rows:", "    \(command.text)"])
-                if isDryRun { return .done }
-                throw ToolError(
-                    .usage, file: "--repair", "there is no terminal to ask on", hint: "run the printed command, which has --yes")
-            }
-            guard Console.confirms() else { return declined() }
-        }
-        Console.show(["If this is interrupted, continue with:", "    \(command.text)"])
-        let counts = try repair.run()
-        Console.show(RepairText.result(counts, settings))
-        // The rows are repaired, so nothing here may change the exit code.
-        if let gtids = repair.commits?.gtids() {
-            let value = (try? RepairCommandLine.value(ofGTIDs: gtids, temporaryFolder: engine.temporaryFolder)) ?? gtids
-            let login = engine.passwordFile.map { ["--password-file", $0] } ?? []
-            Console.show([
-                "To take this run back:", "    " + RepairCommandLine.text(of: ["--repair", server.name, "--gtid", value] + login),
-            ])
-        }
-        return counts.conflicts > 0 ? .conflicts : .done
+        let repair = try RepairJob(undo, plan, on: server, repairSettings, command, logLine: logLine)
+        guard repair.obstacles.isEmpty else { return refuse(repair.obstacles) }
+        guard try repair.propose(in: dialogue) else { return .done }
+        return try repair.perform(in: dialogue).conflicts > 0 ? .conflicts : .done
     }
 
     private func refuse(_ verdict: Verdict) -> Outcome {

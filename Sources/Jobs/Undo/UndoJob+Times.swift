@@ -1,4 +1,6 @@
 import BinlogInput
+import Common
+import Job
 import Terminal
 
 extension UndoJob {
@@ -6,17 +8,15 @@ extension UndoJob {
     /// elsewhere.
     ///
     /// - Parameter mayAsk: false with `--yes`.
-    /// - Returns: false if the answer is no.
-    package func confirm(_ times: [TypedTime], mayAsk: Bool) -> Bool {
+    /// - Throws: `failure` if the answer is no.
+    package func confirm(_ times: [TypedTime], mayAsk: Bool) throws(ToolError) {
         for time in times { logLine(.notice, time.notice) }
         // SQL output is often piped into a client, and the plan of a dry run ends with a command to run.
         let ambiguities = times.compactMap(\.doubt)
-        guard !ambiguities.isEmpty, mode != .check, !mode.comparesRows else { return true }
-        let asks = mode.changesRows && !isDryRun && mayAsk && Console.isInteractive
-        // No log level hides the reason for a question.
-        for ambiguity in ambiguities { logLine(asks ? .error : .warning, ambiguity) }
-        guard asks, !Console.confirms() else { return true }
-        _ = declined()
-        return false
+        guard !ambiguities.isEmpty, mode != .check, !mode.comparesRows else { return }
+        if mode.changesRows, mayAsk, !dialogue.isDryRun, dialogue.canAsk {
+            return try dialogue.confirm(ambiguities.joined(separator: ". "))
+        }
+        for ambiguity in ambiguities { logLine(.warning, ambiguity) }
     }
 }

@@ -1,11 +1,12 @@
 import BinlogInput
 import Common
+import Job
 import MySQLClient
 import Terminal
 
 /// Undoes the row changes of a binlog: all that `flashback` does after it has read its command line.
 ///
-///     var job = UndoJob(UndoEngine(.apply), inputs: ["binlog.000012"])
+///     var job = UndoJob(UndoEngine(.apply), inputs: ["binlog.000012"], dialogue: Dialogue(tool: "flashback"))
 ///     job.target = TargetSettings(url: "mysql://admin@db1")
 ///     let outcome = try job.run()
 ///
@@ -15,8 +16,6 @@ package struct UndoJob {
     /// How the job has ended. It has printed the reasons.
     package enum Outcome: Hashable, Sendable {
         case done
-        /// The user has answered no.
-        case declined
         case irreversible
         /// The definitions of tables are needed to decide.
         case undecidable
@@ -47,26 +46,24 @@ package struct UndoJob {
     package var arguments: [String] = []
     /// Whether the times in ``arguments`` mean other times later.
     package var hasRelativeTimes = false
-    package var isDryRun = false
-    package var isConfirmed = false
-    /// The lowest level of the messages on stderr. Errors are always printed.
-    package var logLevel = LogLevel.notice
+    let dialogue: Dialogue
 
     var mode: UndoMode { engine.mode }
 
-    package init(_ engine: UndoEngine, inputs: [String]) {
+    package init(_ engine: UndoEngine, inputs: [String], dialogue: Dialogue) {
+        self.dialogue = dialogue
         self.engine = engine
         self.inputs = inputs
     }
 
     /// Does the work of the mode.
     ///
-    /// - Throws: if an input or the target cannot be used; `conflict` if rows are not as expected, except in a repair.
+    /// - Throws: if an input or the target cannot be used, or the user declines; `conflict` if rows are not as expected, except in a repair.
     package func run() throws(ToolError) -> Outcome {
         guard let target else { return try run(on: nil) }
         if mode.isRewind { return try rewind(target) }
         let server = try connect(to: target, isLogged: target.isLogged)
-        if mode.changesRows, target.isLogged, !isDryRun { try server.checkIsPrimary() }
+        if mode.changesRows, target.isLogged, !dialogue.isDryRun { try server.checkIsPrimary() }
         return mode == .repair ? try repair(on: server) : try run(on: server)
     }
 
@@ -80,7 +77,7 @@ package struct UndoJob {
     func prepared(_ undo: UndoEngine, for server: Target?) throws(ToolError) -> UndoEngine {
         var undo = undo
         undo.server = server
-        undo.schema = try server?.schema(undo.rewrite) { [logLevel] in
+        undo.schema = try server?.schema(undo.rewrite) { [logLevel = dialogue.logLevel] in
             LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
         }
         if let server, mode.isOnline { undo.rememberedRuns = try RunProgress.remembered(on: server) }
@@ -99,8 +96,6 @@ package struct UndoJob {
             undo.mustBeTail = true
             undo.warnings += kept.warnings
         }
-        let isEverything =
-            !engine.selectsTransactions && engine.transactions.isEmpty && engine.rows.isEmpty && keptTransactions == nil
         undo = try prepared(undo, for: server)
         // Obstacles to SQL output, such as triggers, do not prevent a comparison.
         if mode.comparesRows { undo.output = .binlog }
@@ -109,63 +104,65 @@ package struct UndoJob {
         if mode != .check, let advice = VerdictText.advice(verdict) { logLine(.error, advice) }
         guard verdict.outcome == .reversible else { return Outcome(verdict.outcome) }
         guard let server else {
-            if mode != .check { try undo.write(plan, to: outputFile) }
+            if mode == .write { try write(plan, undo, transactionCount: verdict.transactionCount) }
             return .done
         }
-        if mode == .apply, try announce(plan, undo), isEverything, !isConfirmed, !isDryRun, Console.isInteractive {
-            logLine(.error, "there is no filter, so all row changes in the inputs are undone; --gtid selects some, and --repair lists them")
-            guard Console.confirms() else { return declined() }
-        }
-        return Outcome(try work(undo, plan, on: server))
+        return mode == .apply ? try apply(plan, undo, on: server) : try verify(plan, undo, on: server)
+    }
+
+    private func write(_ plan: Plan, _ undo: UndoEngine, transactionCount: UInt64) throws(ToolError) {
+        guard dialogue.isDryRun else { return try undo.write(plan, to: outputFile) }
+        // Stdout stays empty, because it may be piped into a client.
+        try announce(plan, undo)
+        logLine(.notice, "\(transactionCount.counting("transaction")) can be undone; nothing was written")
+    }
+
+    private func apply(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
+        try announce(plan, undo)
+        try undo.checkSelection()
+        let job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
+        guard job.obstacles.isEmpty else { return refuse(job.obstacles) }
+        if try job.propose(in: dialogue) { try job.perform(in: dialogue) }
+        return .done
+    }
+
+    private func verify(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
+        if mode == .verifyUndone { try undo.checkSelection() }
+        let (obstacles, isUndecided) = try undo.verify(plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
+        return obstacles.isEmpty ? .done : refuse(obstacles, as: isUndecided ? .undecidable : .irreversible)
     }
 
     /// Prints how many rows of which tables are selected.
-    ///
-    /// - Returns: Whether there are any.
-    private func announce(_ plan: Plan, _ undo: UndoEngine) throws(ToolError) -> Bool {
+    private func announce(_ plan: Plan, _ undo: UndoEngine) throws(ToolError) {
         var counts: [TableName: UInt64] = [:]
         try undo.walk(plan, CandidateOutput { for change in $0.changes { counts[change.kind.table, default: 0] += change.rowCount } })
         let tables = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { "\($0.value.counting("row")) of \($0.key.quoted)" }
         if !tables.isEmpty { logLine(.notice, "selected to be undone: \(tables.joined(separator: ", "))") }
-        return !tables.isEmpty
-    }
-
-    /// Reports that the user has answered no.
-    func declined() -> Outcome {
-        logLine(.error, "nothing was changed")
-        return .declined
     }
 
     private func read(schema source: String, _ rewrite: DatabaseRewrite) throws(ToolError) -> SchemaStore {
-        try SchemaStore(source, passwordFile: engine.passwordFile, tool: "flashback", rewrite: rewrite) { [logLevel] line in
+        try SchemaStore(source, passwordFile: engine.passwordFile, tool: "flashback", rewrite: rewrite) {
+            [logLevel = dialogue.logLevel] line in
             LogLevel.warning.logLine(line.onOneLine, tool: "flashback", threshold: logLevel)
         }
     }
 
     private func rewind(_ target: TargetSettings) throws(ToolError) -> Outcome {
-        var rewind = try Rewind(engine, logLine: logLine) { (isLogged) throws(ToolError) in
+        var rewind = try RewindJob(engine, logLine: logLine) { (isLogged) throws(ToolError) in
             let server = try connect(to: target, isLogged: isLogged)
             if let id = target.nodeSession { try server.checkSession(id) }
             return server
         }
-        guard let refusal = try rewind.run(inputs) else { return .done }
+        guard let refusal = try rewind.run(inputs, in: dialogue) else { return .done }
+        if target.nodeSession != nil { writeToStandardError(refusal.record + "\n") }
         logLine(.error, refusal.text)
         return .irreversible
     }
 
-    /// Undoes changes on a server, or compares its rows.
-    private func work(_ undo: UndoEngine, _ plan: Plan, on server: Target) throws(ToolError) -> Verdict.Outcome {
-        let obstacles: [String]
-        var isUndecided = false
-        if mode == .apply || mode == .verifyUndone { try undo.checkSelection() }
-        if mode == .apply {
-            obstacles = try undo.apply(plan, on: server, isDryRun: isDryRun, logLine: logLine)
-        } else {
-            (obstacles, isUndecided) = try undo.verify(
-                plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
-        }
+    /// Prints the obstacles, and returns the outcome.
+    func refuse(_ obstacles: [String], as outcome: Outcome = .irreversible) -> Outcome {
         for line in obstacles { logLine(.error, line) }
-        return obstacles.isEmpty ? .reversible : isUndecided ? .undecidable : .irreversible
+        return outcome
     }
 
     func logLine(_ verdict: Verdict) {
@@ -174,8 +171,8 @@ package struct UndoJob {
         for line in VerdictText.lines(verdict) { logLine(.error, line) }
     }
 
-    /// Writes a line to stderr, if ``logLevel`` allows it.
+    /// Writes a line to stderr, if the log level allows it. Errors are always written.
     package func logLine(_ level: LogLevel, _ line: String) {
-        level.logLine(line, tool: "flashback", threshold: level == .error ? .error : logLevel)
+        level.logLine(line, tool: "flashback", threshold: level == .error ? .error : dialogue.logLevel)
     }
 }

@@ -87,6 +87,6 @@ extension TableName {
     /// The table as the value of an option such as `--table`, for a shell.
     fileprivate var pattern: String {
         let isPlain = (database + table).allSatisfy { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
-        return isPlain ? "\(database).\(table)" : "'\(quoted.replacing("'", with: #"'\''"#))'"
+        return isPlain ? "\(database).\(table)" : ShellText.word(quoted)
     }
 }

@@ -60,8 +60,8 @@ struct TargetTables {
         guard let statement = grants.statementToSeeAllTables else { return }
         for (name, columns) in summary.updatedColumns.sorted(by: { $0.key < $1.key }) {
             let keys = try target.query(
-                "SELECT COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA=\(Target.quoted(name.database)) "
-                    + "AND TABLE_NAME=\(Target.quoted(name.table))")
+                "SELECT COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA=\(SQLText.quoted(name.database)) "
+                    + "AND TABLE_NAME=\(SQLText.quoted(name.table))")
             guard keys.rows.indices.contains(where: { columns.contains(keys.text(row: $0, column: 0) ?? "") }) else { continue }
             block(
                 "the user cannot see whether foreign keys have passed the UPDATE of a key of \(name.quoted) on to other tables: run \(statement)"
@@ -75,7 +75,7 @@ struct TargetTables {
     private static func obstacle(
         _ name: TableName, _ columns: Set<String>, _ described: inout TargetTable, on target: Target, changes: Bool
     ) throws(ToolError) -> Obstacle? {
-        let isNamed = "TABLE_SCHEMA=\(Target.quoted(name.database)) AND TABLE_NAME=\(Target.quoted(name.table))"
+        let isNamed = "TABLE_SCHEMA=\(SQLText.quoted(name.database)) AND TABLE_NAME=\(SQLText.quoted(name.table))"
         let table = try target.query(
             "SELECT t.TABLE_TYPE, t.ENGINE, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e "
                 + "ON e.ENGINE=t.ENGINE WHERE \(isNamed)")
@@ -101,7 +101,7 @@ struct TargetTables {
     private static func triggers(of name: TableName, on target: Target) throws(ToolError) -> [String] {
         let found = try target.query(
             "SELECT EVENT_MANIPULATION FROM information_schema.TRIGGERS WHERE "
-                + "EVENT_OBJECT_SCHEMA=\(Target.quoted(name.database)) AND EVENT_OBJECT_TABLE=\(Target.quoted(name.table))")
+                + "EVENT_OBJECT_SCHEMA=\(SQLText.quoted(name.database)) AND EVENT_OBJECT_TABLE=\(SQLText.quoted(name.table))")
         return found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
     }
 
@@ -132,8 +132,8 @@ struct TargetTables {
 extension Grants {
     /// The statement that allows BINLOG statements; nil if they are allowed.
     func statementToApplyRowEvents(on target: Target) -> String? {
-        let isOld = target.connection.serverVersion.hasPrefix("5.7.")
-        let own = target.connection.isMariaDB ? "BINLOG REPLAY" : isOld ? "SUPER" : "REPLICATION_APPLIER"
+        let isOld = target.session.connection.serverVersion.hasPrefix("5.7.")
+        let own = target.isMariaDB ? "BINLOG REPLAY" : isOld ? "SUPER" : "REPLICATION_APPLIER"
         return ["SUPER", "BINLOG_ADMIN"].contains { statement(for: [$0]) == nil } ? nil : statement(for: [own])
     }
 }

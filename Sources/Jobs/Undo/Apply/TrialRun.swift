@@ -18,7 +18,7 @@ struct TrialRun {
     /// Chooses the tables for which a trial run takes less time than the proofs of their transactions.
     init(_ summary: PlanSummary, on target: Target) throws(ToolError) {
         for (name, deleted) in summary.keylessDeletions where deleted.transactions > 1 {
-            let isNamed = "TABLE_SCHEMA=\(Target.quoted(name.database)) AND TABLE_NAME=\(Target.quoted(name.table))"
+            let isNamed = "TABLE_SCHEMA=\(SQLText.quoted(name.database)) AND TABLE_NAME=\(SQLText.quoted(name.table))"
             guard try target.query("SELECT 1 FROM information_schema.STATISTICS WHERE \(isNamed) LIMIT 1").rows.isEmpty else { continue }
             // On average, a proof also reads half of the rows that are restored.
             let (enough, restored) = (Self.readsPerInsert * deleted.rows / deleted.transactions, deleted.rows / 2)

@@ -126,7 +126,7 @@ final class WholeTransactions: UndoSchedule {
         } catch {
             guard let index = undoer.blamed else { throw error }
             guard error.code == .conflict else { throw error.located(at: undoer.changes[index].source.place) }
-            throw conflict(index, target.lastRefusal == nil ? .gone : .refused(error.reason))
+            throw conflict(index, target.session.lastRefusal == nil ? .gone : .refused(error.reason))
         }
         guard guardsForeignKeys else { return }
         for check in undoer.foreignKeyChecks() where try check.violation(on: target) != nil { suspects.append(check) }
@@ -167,7 +167,7 @@ final class WholeTransactions: UndoSchedule {
         var error = error
         // An XA transaction is rolled back when its session ends, and so is any other if the connection is lost.
         if case .leaveOpen = ending {} else { try? target.rollBack() }
-        if error.file.isEmpty { error.file = target.connection.endpoint }
+        if error.file.isEmpty { error.file = target.session.endpoint }
         var state = "nothing was changed"
         if case .commit = ending {
             state = "this transaction and the earlier ones are not undone; \(number - 1) later ones of \(transactionCount) are undone"

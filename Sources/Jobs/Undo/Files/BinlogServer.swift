@@ -29,16 +29,15 @@ struct BinlogServer {
 
     let credentials: Credentials
 
-    private func connect() throws(ClientError) -> MySQLConnection {
+    private func connect() throws(ToolError) -> MySQLSession {
         var options = MySQLConnection.Options()
         options.programName = "flashback"
-        return try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
+        return try MySQLSession(to: credentials.url, password: credentials.password, profile: .serverDefaults, options: options)
     }
 
     /// The files, the oldest one first. This needs the privilege REPLICATION CLIENT.
     func files() throws(ToolError) -> [(name: String, byteCount: UInt64)] {
-        let list: ResultSet
-        do throws(ClientError) { list = try connect().query("SHOW BINARY LOGS") } catch { throw ToolError(error) }
+        let list = try connect().query("SHOW BINARY LOGS")
         return list.rows.indices.map { (list.text(row: $0, column: 0) ?? "", list.text(row: $0, column: 1).flatMap { UInt64($0) } ?? 0) }
     }
 
@@ -50,7 +49,7 @@ struct BinlogServer {
     ) throws(ToolError) {
         let address = "mysql://\(HostPort(host: credentials.url.host, port: credentials.url.port))"
         do {
-            let stream = try DumpStream(DumpRequest(start, follows: false), on: try connect())
+            let stream = try DumpStream(DumpRequest(start, follows: false), on: try connect().connection)
             while let file = try stream.nextFile()?.file {
                 let input = ByteInput(path: "\(address)/\(file)", source: Source(stream), hasGaps: true)
                 var walk = FileWalk(reader: try EventReader(input), bounds: nil)

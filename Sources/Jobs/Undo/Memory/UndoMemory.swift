@@ -106,7 +106,7 @@ final class UndoMemory {
             let part = undone[start...].prefix(maxDigests).prefix { changes[$0].source.transaction == transaction }
             start = part.endIndex
             statement.append(utf8: statement.count == 0 ? "INSERT INTO \(table) VALUES " : ",")
-            statement.append(utf8: "(NULL,'\(run)',\(Target.quoted(names[transaction])),\(target.quotedUser),UTC_TIMESTAMP(),x'")
+            statement.append(utf8: "(NULL,'\(run)',\(SQLText.quoted(names[transaction])),\(target.quotedUser),UTC_TIMESTAMP(),x'")
             // The digest of a row without a key covers all its columns, so an ALTER TABLE can change it.
             let keyless = Set(part.lazy.map { changes[$0].table }.filter { !$0.layout.hasKey }.map(\.target.layoutDigest))
             keyless.sorted().map(\.littleEndian).withUnsafeBytes { statement.append(hex: $0) }

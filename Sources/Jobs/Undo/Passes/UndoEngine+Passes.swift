@@ -120,8 +120,8 @@ extension UndoEngine {
         if schema == nil { plan.naming = plan.history }
         let undone = preflight.planner.undone
         if preflight.planner.hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
-        let undescribed = verdict.blockers.filter(\.needsSchema).compactMap(\.obstacle.table).flatMap { [$0.quoted, "`\($0.table)`"] }
-        for name in schema?.doubtedFormerTables ?? [] where undescribed.contains(name) {
+        for table in schema?.ignoredFormerTables ?? [] where verdict.needsSchema(for: table) {
+            let name = table.database.isEmpty ? SQLText.identifier(table.table) : table.quoted
             verdict.warn(
                 "--old-schema is not used for \(name), because it shows the table of today; if the table really was so at the beginning of "
                     + "the inputs, add --trust-old-schema")

@@ -11,16 +11,16 @@ extension UndoEngine {
         for change in schema.unloggedChanges {
             let table = change.today
             guard verdict.needsSchema(for: TableName(database: table.database, table: table.name)) else { continue }
-            let name = "\(Self.quoted(table.database)).\(Self.quoted(table.name))"
+            let name = TableName(database: table.database, table: table.name).quoted
             let lines = (try server.query("SHOW CREATE TABLE \(name)").text(row: 0, column: 1) ?? "").split(separator: "\n")
             try server.query("COMMIT")
-            var edits = change.dropped.map { "DROP \(Self.quoted($0))" }
+            var edits = change.dropped.map { "DROP \(SQLText.identifier($0))" }
             for (index, column) in table.columns.enumerated() where change.added.contains(column.name) {
                 // It is not known at which time the rows got such a default.
-                guard let line = lines.first(where: { $0.hasPrefix("  \(Self.quoted(column.name)) ") }),
+                guard let line = lines.first(where: { $0.hasPrefix("  \(SQLText.identifier(column.name)) ") }),
                     !line.uppercased().contains("DEFAULT CURRENT_TIMESTAMP")
                 else { continue }
-                let place = index == 0 ? "FIRST" : "AFTER \(Self.quoted(table.columns[index - 1].name))"
+                let place = index == 0 ? "FIRST" : "AFTER \(SQLText.identifier(table.columns[index - 1].name))"
                 edits.append("ADD \(line.dropFirst(2).dropLast(line.hasSuffix(",") ? 1 : 0)) \(place)")
             }
             guard edits.count == change.added.count + change.dropped.count else { continue }
@@ -28,6 +28,4 @@ extension UndoEngine {
         }
         return statements.sorted()
     }
-
-    private static func quoted(_ name: String) -> String { "`\(name.replacing("`", with: "``"))`" }
 }

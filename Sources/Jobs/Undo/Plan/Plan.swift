@@ -31,9 +31,9 @@ struct Plan {
     var naming: TableHistory?
     /// The tables whose changes are left out. Copies of the plan share them.
     let shadows = ShadowTables()
-    /// For a ``Rewind``: the XIDs of the transactions that are selected, prepared, and not ended.
+    /// For a ``RewindJob``: the XIDs of the transactions that are selected, prepared, and not ended.
     var preparedXA: [String] = []
-    /// For a ``Rewind``: the XA transactions whose end is selected, and whose XA PREPARE is not.
+    /// For a ``RewindJob``: the XA transactions whose end is selected, and whose XA PREPARE is not.
     var endedXA: [EndedXA] = []
 
     struct EndedXA: Hashable {

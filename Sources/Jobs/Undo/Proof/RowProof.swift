@@ -221,10 +221,10 @@ final class RowProof {
     private func run(_ batch: borrowing StatementBatch, _ queries: [Query], _ take: ([[UInt8]?], Query) -> Void) throws(ToolError) {
         guard !batch.isEmpty else { return }
         var refusal: ErrorPacket?
-        try target.run(batch, streamingFrom: 0, takeRow: { take($1, queries[$0]) }) { _, answer in
+        try target.session.run(batch, streamingFrom: 0, takeRow: { take($1, queries[$0]) }) { _, answer in
             if case .refused(let packet) = answer { refusal = refusal ?? packet }
         }
-        if let refusal { throw target.error(refusal) }
+        if let refusal { throw target.session.error(for: refusal) }
     }
 }
 

@@ -21,7 +21,7 @@ final class OwnCommits {
     func note() {
         count += 1
         // If the connection is lost, the next statement of the repair reports that.
-        guard target.connection.isMariaDB, let text = try? target.query("SELECT @@SESSION.last_gtid").text(row: 0, column: 0),
+        guard target.isMariaDB, let text = try? target.query("SELECT @@SESSION.last_gtid").text(row: 0, column: 0),
             let gtid = try? MariaDBGTID(parsing: text)
         else { return }
         mariaDBGTIDs.insert(gtid)
@@ -30,7 +30,7 @@ final class OwnCommits {
     /// The GTID set; nil if nothing was committed, or if not all is in a binlog with GTIDs that the user may read.
     func gtids() -> String? {
         guard count > 0, target.progressDatabase == RunProgress.database else { return nil }
-        if target.connection.isMariaDB { return mariaDBGTIDs.isEmpty ? nil : mariaDBGTIDs.description }
+        if target.isMariaDB { return mariaDBGTIDs.isEmpty ? nil : mariaDBGTIDs.description }
         guard let found = try? readBinlog(), found.count == count else { return nil }
         return found.description.filter { !$0.isWhitespace }
     }

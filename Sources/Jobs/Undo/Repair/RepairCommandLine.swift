@@ -50,7 +50,7 @@ struct RepairCommandLine {
 
     /// A command with these arguments for a shell, without passwords.
     static func text(of arguments: [String]) -> String {
-        (["flashback"] + arguments.map { quoted(withoutPassword($0)) }).joined(separator: " ")
+        (["flashback"] + arguments.map { ShellText.word(withoutPassword($0)) }).joined(separator: " ")
     }
 
     /// The value for `--gtid`: the set, or the name of a new file with it if it is long.
@@ -72,10 +72,5 @@ struct RepairCommandLine {
         let value = String(argument.dropFirst(option.count))
         guard MySQLURL.isURL(value), let url = try? MySQLURL(parsing: value), url.password != nil else { return argument }
         return option + url.withoutPassword
-    }
-
-    private static func quoted(_ word: String) -> String {
-        let isPlain = !word.isEmpty && word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "@%+=:,./_-".contains($0)) }
-        return isPlain ? word : "'\(word.replacing("'", with: #"'\''"#))'"
     }
 }

@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import MySQLClient
 import MySQLWire
 import Terminal
 
@@ -173,7 +174,7 @@ final class RepairParts: UndoSchedule {
 
     private func rollBack(after cause: ToolError) throws(ToolError) {
         do { try target.query(isOneTransaction ? "ROLLBACK TO kingbus" : "ROLLBACK") } catch {
-            guard isOneTransaction, target.lastRefusal != nil else { throw error }
+            guard isOneTransaction, target.session.lastRefusal != nil else { throw error }
             // After some errors the server has rolled back the whole transaction, with its savepoint.
             throw ToolError(
                 .failure, file: target.name, "the transaction is rolled back: \(cause.conflictText)",

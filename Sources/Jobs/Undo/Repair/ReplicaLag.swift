@@ -28,15 +28,15 @@ final class ReplicaLag {
 
     private func connect(to url: String) throws(ToolError) -> Target {
         let replica = try Target(url, passwordFile: passwordFile, writerZone: nil) { _ in }
-        replica.connection.answerTimeoutMilliseconds = Self.answerMilliseconds
+        replica.session.connection.answerTimeoutMilliseconds = Self.answerMilliseconds
         return replica
     }
 
     /// Nil if the replica keeps up.
     private static func problem(of replica: Target) throws(ToolError) -> String? {
         let status: ResultSet
-        do { status = try replica.query(replica.connection.isMariaDB ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS") } catch {
-            guard replica.lastRefusal == .syntax else { throw error }
+        do { status = try replica.query(replica.isMariaDB ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS") } catch {
+            guard replica.session.lastRefusal == .syntax else { throw error }
             status = try replica.query("SHOW SLAVE STATUS")
         }
         guard !status.rows.isEmpty, let column = status.columns.firstIndex(where: { $0.name.hasPrefix("Seconds_Behind_") }) else {

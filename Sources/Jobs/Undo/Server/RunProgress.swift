@@ -78,7 +78,7 @@ struct RunProgress {
         for name in [tableName, memoryTableName] where try !target.hasOwnTable(name) { try createTables(on: target) }
         if try undone(run, on: target) == nil {
             try target.query(
-                "INSERT INTO \(target.progressTable) VALUES ('\(run)', \(Target.quoted(shortened(inputs))), \(transactions), 0, UTC_TIMESTAMP(), "
+                "INSERT INTO \(target.progressTable) VALUES ('\(run)', \(SQLText.quoted(shortened(inputs))), \(transactions), 0, UTC_TIMESTAMP(), "
                     + "UTC_TIMESTAMP())")
             try target.query("COMMIT")
         }
@@ -134,7 +134,7 @@ struct RunProgress {
         if let undone { statement.append(utf8: " AND undone=\(undone)") }
         guard try target.execute(statement) != 1 else { return }
         throw ToolError(
-            .failure, file: target.connection.endpoint, "another process undoes the same changes there", hint: "wait until it has ended")
+            .failure, file: target.session.endpoint, "another process undoes the same changes there", hint: "wait until it has ended")
     }
 }
 

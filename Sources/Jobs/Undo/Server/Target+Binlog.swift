@@ -59,12 +59,12 @@ extension Target {
     var binlog: BinlogServer { BinlogServer(credentials: credentials) }
 
     func executed() throws(ToolError) -> Executed {
-        let names = connection.isMariaDB ? ["gtid_binlog_pos", "gtid_binlog_state"] : ["gtid_executed", "gtid_purged", "gtid_mode"]
+        let names = isMariaDB ? ["gtid_binlog_pos", "gtid_binlog_state"] : ["gtid_executed", "gtid_purged", "gtid_mode"]
         let answer = try query("SELECT " + (["server_id", "log_bin"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
         func text(_ column: Int) -> String { answer.text(row: 0, column: column) ?? "" }
         var executed = Executed(serverID: UInt32(text(0)) ?? 0, hasBinlog: text(1) == "1")
         do {
-            if connection.isMariaDB {
+            if isMariaDB {
                 executed.position = try MariaDBGTIDPosition(parsing: text(2))
                 executed.state = try text(3).split(separator: ",").map { try MariaDBGTID(parsing: $0) }
             } else {

@@ -9,10 +9,10 @@ extension Target {
     ///
     /// - Throws: `failure`, with the name of the source if that is known.
     func checkIsPrimary() throws(ToolError) {
-        let flags = try query("SELECT @@GLOBAL.read_only" + (connection.isMariaDB ? "" : ", @@GLOBAL.super_read_only"))
+        let flags = try query("SELECT @@GLOBAL.read_only" + (isMariaDB ? "" : ", @@GLOBAL.super_read_only"))
         let isReadOnly = !["0", "OFF"].contains(flags.text(row: 0, column: 0) ?? "0")
         let channels = try firstAnswer(
-            to: connection.isMariaDB ? ["SHOW ALL SLAVES STATUS"] : ["SHOW REPLICA STATUS", "SHOW SLAVE STATUS"])
+            to: isMariaDB ? ["SHOW ALL SLAVES STATUS"] : ["SHOW REPLICA STATUS", "SHOW SLAVE STATUS"])
         for row in channels?.rows.indices ?? 0..<0 {
             func field(_ names: String...) -> String { names.lazy.compactMap { channels?.text(row: row, column: $0) }.first ?? "" }
             let threads = [field("Replica_IO_Running", "Slave_IO_Running"), field("Replica_SQL_Running", "Slave_SQL_Running")]
@@ -28,11 +28,11 @@ extension Target {
                     + "--disable-log-bin; if the application writes here, stop its replication first"
                     + (isReadOnly ? ", and turn read_only off" : ""))
         }
-        if !connection.isMariaDB, flags.text(row: 0, column: 1) == "1" {
+        if !isMariaDB, flags.text(row: 0, column: 1) == "1" {
             throw ToolError(.failure, file: name, "the server is read-only (super_read_only)", hint: "run the same command at the primary")
         }
         guard isReadOnly, channels == nil else { return }
-        let privilege = connection.isMariaDB ? "SLAVE MONITOR" : "REPLICATION CLIENT"
+        let privilege = isMariaDB ? "SLAVE MONITOR" : "REPLICATION CLIENT"
         throw ToolError(
             .failure, file: name, "the server is read-only, and the user may not see whether it is a replica",
             hint: "run the same command at the primary; if this is the primary, run GRANT \(privilege) ON *.* TO \(try grants().account)")
@@ -46,7 +46,7 @@ extension Target {
     /// The answer to the first statement that the server knows and permits; nil if there is none.
     private func firstAnswer(to statements: [String]) throws(ToolError) -> ResultSet? {
         for statement in statements {
-            do throws(ToolError) { return try query(statement) } catch { if lastRefusal == nil { throw error } }
+            do throws(ToolError) { return try query(statement) } catch { if session.lastRefusal == nil { throw error } }
         }
         return nil
     }

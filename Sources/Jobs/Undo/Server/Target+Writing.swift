@@ -20,11 +20,11 @@ extension Target {
         var batch = StatementBatch()
         batch.append(statement.bytes)
         var answer: MySQLConnection.Answer?
-        try run(batch, streamingFrom: 0, takeRow: { takeRow($1) }) { answer = $1 }
+        try session.run(batch, streamingFrom: 0, takeRow: { takeRow($1) }) { answer = $1 }
         switch answer {
         case .ok(let packet): return Int(clamping: packet.affectedRows)
         case .refused(let packet):
-            var error = error(packet)
+            var error = session.error(for: packet)
             if packet.code == .lockNotGranted { error.code = .timedOut }
             throw packet.isConstraintViolation ? ToolError(.conflict, file: "", packet.message) : error
         case .rows, nil: return 0
@@ -50,7 +50,7 @@ extension Target {
     }
 
     /// The end of a locking query that does not wait; empty if the server has none.
-    var noWait: String { connection.isMariaDB ? " /*M!100300 NOWAIT */" : " /*!80001 NOWAIT */" }
+    var noWait: String { isMariaDB ? " /*M!100300 NOWAIT */" : " /*!80001 NOWAIT */" }
 
     /// Prepares the session for an undoing beside other sessions.
     ///
@@ -71,14 +71,14 @@ extension Target {
         }
         let holder = try query("SELECT IS_USED_LOCK('\(Self.runLock)')").text(row: 0, column: 0) ?? "0"
         throw ToolError(
-            .failure, file: connection.endpoint, "another process undoes changes there, in session \(holder)",
+            .failure, file: session.endpoint, "another process undoes changes there, in session \(holder)",
             hint: "wait until it has ended; if its machine is gone, end it with KILL \(holder)")
     }
 
     /// The sessions that may hold a lock for which a statement has waited, as text for the user.
     func lockHolders() -> String {
-        let refusal = lastRefusal
-        defer { lastRefusal = refusal }
+        let refusal = session.lastRefusal
+        defer { session.lastRefusal = refusal }
         let found = try? query(
             "SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_locked>0 AND trx_state<>'LOCK WAIT' AND "
                 + "trx_mysql_thread_id<>CONNECTION_ID() ORDER BY trx_started LIMIT 3")
@@ -90,7 +90,7 @@ extension Target {
     }
 
     /// Whether the last statement has failed because of another session's lock.
-    var hasMetLock: Bool { [.lockWaitTimeout, .deadlock, .lockNotGranted].contains(lastRefusal) }
+    var hasMetLock: Bool { [.lockWaitTimeout, .deadlock, .lockNotGranted].contains(session.lastRefusal) }
 }
 
 extension ErrorCode {

@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 import MySQLWire
 
 /// Prepared XA transactions on the server. None of this uses XA RECOVER, which needs a privilege of its own.
@@ -27,7 +28,7 @@ extension Target {
     /// - Returns: false if the server refuses the statement with one of these errors.
     private func run(_ sql: String, unless expected: Set<ErrorCode>) throws(ToolError) -> Bool {
         do throws(ToolError) { try query(sql) } catch {
-            guard let code = lastRefusal, expected.contains(code) else { throw error }
+            guard let code = session.lastRefusal, expected.contains(code) else { throw error }
             return false
         }
         return true

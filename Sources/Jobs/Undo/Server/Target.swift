@@ -5,7 +5,7 @@ import MySQLWire
 
 /// The server on which changes are undone, or rows are compared.
 final class Target {
-    let connection: MySQLConnection
+    let session: MySQLSession
     let credentials: Credentials
     /// For messages. It has no password.
     let name: String
@@ -23,15 +23,8 @@ final class Target {
     /// The time zone of the session.
     var zone = SessionZone(writers: .utc)
 
-    /// The error with which the server has refused the last statement of ``query(_:)``, or a later one of a batch; nil if there is none.
-    var lastRefusal: ErrorCode?
+    var isMariaDB: Bool { session.connection.isMariaDB }
 
-    /// An answer may wait for locks, and a COMMIT or ROLLBACK for many rows.
-    private static let answerTimeoutMilliseconds: UInt64 = 24 * 60 * 60 * 1000
-    /// The highest `wait_timeout` that MySQL and MariaDB accept.
-    private static let maxWaitSeconds = 31_536_000
-    /// Enough for the largest row that a statement can write, and the rows that are read with it.
-    private static let maxResultBytes = (1 << 30) + (256 << 20)
     /// The command's byte, and the header of the packet.
     private static let statementOverheadBytes = 64
 
@@ -46,54 +39,48 @@ final class Target {
         logLine: (String) -> Void
     ) throws(ToolError) {
         progressDatabase = isLogged ? RunProgress.database : RunProgress.localDatabase
+        let profile = SessionProfile.changingRows(isLogged: isLogged)
         do throws(ClientError) {
             let url: MySQLURL
             do { url = try MySQLURL(parsing: text) } catch { throw ClientError(.unsupported, at: "the target", error.reason) }
             let credentials = try Credentials(for: url, passwordFile: passwordFile)
             self.credentials = credentials
             if let warning = credentials.warning { logLine(warning) }
-            var options = MySQLConnection.Options()
+            var options = profile.options
             options.programName = "flashback"
-            options.countsFoundRows = true
-            options.maxResultBytes = Self.maxResultBytes
-            options.answerTimeoutMilliseconds = Self.answerTimeoutMilliseconds
-            connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
+            // A refused login must not get the hints for statements.
+            let connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
+            session = MySQLSession(connection) { error, _ in Target.error(error) }
             name = credentials.url.withoutPassword
         } catch { throw ToolError(error) }
         if let uuid {
-            let found = try query("SELECT @@GLOBAL.server_uuid LIMIT 1").text(row: 0, column: 0) ?? ""
+            let found = try session.value("SELECT @@GLOBAL.server_uuid LIMIT 1")
             guard found.lowercased() == uuid.lowercased() else {
                 throw ToolError(
-                    .unreachable, file: connection.endpoint, "another server answers there, with the server_uuid \(found)",
+                    .unreachable, file: session.endpoint, "another server answers there, with the server_uuid \(found)",
                     hint: "check where the address leads")
             }
         }
         zone = SessionZone(writers: try checked(writerZone))
         try setSession()
-        // The server's defaults could cut the schema short, or refuse to read it.
-        try query("SET @@SESSION.sql_select_limit=\(UInt64.max), @@SESSION.sql_big_selects=1 /*!50708 , @@SESSION.max_execution_time=0 */")
-        if !isLogged { try query("SET @@SESSION.sql_log_bin=0") }
-        // If a statement fails and thereby ends the transaction, later statements of the batch must not be committed one by one.
-        try query("SET @@SESSION.autocommit=0")
-        // Reading large inputs takes longer than the default time limit of many servers.
-        try query("SET @@SESSION.wait_timeout=\(Self.maxWaitSeconds)")
+        try session.use(profile)
         let limit = try query("SELECT @@SESSION.max_allowed_packet").text(row: 0, column: 0).flatMap { Int($0) } ?? 0
         maxStatementBytes = limit - Self.statementOverheadBytes
-        quotedUser = Self.quoted(try query("SELECT USER()").text(row: 0, column: 0) ?? "")
+        quotedUser = SQLText.quoted(try session.value("SELECT USER()"))
     }
 
     /// - Throws: unless the session with this id holds the lock of the nodes' tasks. After a restart, another session may have the id.
     func checkSession(_ id: UInt64) throws(ToolError) {
         let isHolder = "ID = \(id) AND COMMAND <> 'Killed' AND IS_USED_LOCK('kingbus.change') = \(id)"
         guard try query("SELECT 1 FROM information_schema.PROCESSLIST WHERE \(isHolder)").rows.isEmpty else { return }
-        throw ToolError(.unreachable, file: connection.endpoint, "the session \(id), which has started the undoing, has ended")
+        throw ToolError(.unreachable, file: session.endpoint, "the session \(id), which has started the undoing, has ended")
     }
 
     /// The zone if the server knows it, or the server's default.
     private func checked(_ writerZone: WriterZone?) throws(ToolError) -> WriterZone {
         if let writerZone {
             do { try query(writerZone.setting) } catch {
-                guard lastRefusal != nil else { throw error }
+                guard session.lastRefusal != nil else { throw error }
                 throw ToolError(
                     .usage, file: "--writer-time-zone", error.reason, hint: "name a zone that the server knows, or an offset: +08:00")
             }
@@ -114,8 +101,7 @@ final class Target {
     ///
     /// - Parameter rewrite: The new names of the binlog's databases.
     func schema(_ rewrite: DatabaseRewrite, logLine: @escaping (String) -> Void) throws(ToolError) -> SchemaStore {
-        let schema: DatabaseSchema
-        do { schema = try connection.databaseSchema() } catch { throw Self.error(error) }
+        let schema = try session.read { (connection) throws(ClientError) in try connection.databaseSchema() }
         // Reading the schema has changed the character set, and a later query must not read the same snapshot.
         try setSession()
         try query("COMMIT")
@@ -125,55 +111,23 @@ final class Target {
 
     /// Executes one statement.
     @discardableResult
-    func query(_ sql: String) throws(ToolError) -> ResultSet {
-        lastRefusal = nil
-        do { return try connection.query(sql) } catch {
-            if case .server(let code) = error.code { lastRefusal = code }
-            throw Self.error(error)
-        }
-    }
+    func query(_ sql: String) throws(ToolError) -> ResultSet { try session.query(sql) }
 
-    /// Rolls the session's transaction back after an error, and keeps ``lastRefusal``, also if that fails.
+    /// Rolls the session's transaction back after an error, and keeps ``MySQLSession/lastRefusal``, also if that fails.
     ///
     /// - Parameter savepoint: nil for the whole transaction.
     func rollBack(to savepoint: String? = nil) throws(ToolError) {
-        let refusal = lastRefusal
-        defer { lastRefusal = refusal }
+        let refusal = session.lastRefusal
+        defer { session.lastRefusal = refusal }
         try query("ROLLBACK" + (savepoint.map { " TO \($0)" } ?? ""))
     }
 
     /// The privileges of the user.
-    func grants() throws(ToolError) -> Grants {
-        do { return try Grants(of: connection) } catch { throw Self.error(error) }
-    }
-
-    /// Executes statements; see ``MySQLConnection/run(_:_:)``.
-    func run(_ batch: borrowing StatementBatch, _ take: (Int, MySQLConnection.Answer) -> Void) throws(ToolError) {
-        do { try connection.run(batch, take) } catch { throw Self.error(error) }
-    }
-
-    /// Executes statements, and does not keep the rows of the later answers in memory.
-    ///
-    /// - Parameter first: The index of the first statement whose rows go to `takeRow`.
-    func run(
-        _ batch: borrowing StatementBatch, streamingFrom first: Int, takeRow: (Int, [[UInt8]?]) -> Void,
-        _ take: (Int, MySQLConnection.Answer) -> Void
-    ) throws(ToolError) {
-        lastRefusal = nil
-        do { try connection.run(batch, streamingFrom: first, takeRow: takeRow, take) } catch { throw Self.error(error) }
-    }
-
-    /// The error for a statement that the server refused.
-    func error(_ packet: ErrorPacket) -> ToolError {
-        lastRefusal = packet.code
-        return Self.error(
-            ClientError(
-                .server(packet.code), at: connection.endpoint, "the server refuses: \(packet.message) (error \(packet.code.rawValue))"))
-    }
+    func grants() throws(ToolError) -> Grants { try session.read(Grants.init(of:)) }
 
     func statementIsTooLong(_ byteCount: Int) -> ToolError {
         ToolError(
-            .failure, file: connection.endpoint, "a statement of \(byteCount) bytes is larger than the server's max_allowed_packet",
+            .failure, file: session.endpoint, "a statement of \(byteCount) bytes is larger than the server's max_allowed_packet",
             hint: "raise max_allowed_packet there, and run the same command again")
     }
 
@@ -189,7 +143,4 @@ final class Target {
         }
         return converted
     }
-
-    /// Quotes a text for the session's sql_mode.
-    static func quoted(_ text: String) -> String { "'\(text.replacing("\\", with: "\\\\").replacing("'", with: "''"))'" }
 }

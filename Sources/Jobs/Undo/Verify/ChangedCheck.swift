@@ -126,7 +126,7 @@ struct ChangedCheck: RowCheck, ~Copyable {
     private mutating func flush() throws(ToolError) {
         guard !batch.isEmpty else { return }
         var answers: [MySQLConnection.Answer] = []
-        try target.run(batch) { answers.append($1) }
+        try target.session.run(batch) { answers.append($1) }
         for (question, answer) in zip(asked, answers) { try look(at: answer, to: question) }
         batch.removeAll(keeping: Self.keptBytes)
         asked.removeAll(keepingCapacity: true)
@@ -137,8 +137,8 @@ struct ChangedCheck: RowCheck, ~Copyable {
         let rows: ResultSet
         switch answer {
         case .rows(let result): rows = result
-        case .refused(let packet): throw target.error(packet)
-        case .ok: throw ToolError(.failure, file: target.connection.endpoint, "the server answers a query without rows")
+        case .refused(let packet): throw target.session.error(for: packet)
+        case .ok: throw ToolError(.failure, file: target.session.endpoint, "the server answers a query without rows")
         }
         switch question.kind {
         case .same:

@@ -8,17 +8,17 @@ extension SchemaStore {
         (former?.tables.values.map(\.self) ?? []).compactMap { old in
             guard !namesakes(like: old).isEmpty else { return old }
             guard trustsFormer else { return nil }
-            // The history doubts a table that equals today's, too. It reads NOT NULL only for that comparison.
+            // The history ignores a table that equals today's, too. It reads NOT NULL only for that comparison.
             var trusted = old
             trusted.mandatoryColumns.insert("")
             return trusted
         }
     }
 
-    /// The tables for which ``former`` is not used, in backticks, and with their databases if these are known.
-    package var doubtedFormerTables: [String] {
+    /// The tables for which ``former`` is not used. The database is empty if it is not known.
+    package var ignoredFormerTables: [TableName] {
         guard let former, !trustsFormer else { return [] }
-        return former.tables.values.flatMap(namesakes).map { $0.database.isEmpty ? "`\($0.table)`" : $0.shown }.sorted()
+        return former.tables.values.flatMap(namesakes).map { TableName(database: $0.database, table: $0.table) }.sorted()
     }
 
     /// The tables of today that have the name and the columns of a former one. A dump may lack databases and character sets.

@@ -1,32 +1,37 @@
 import BinlogInput
 import Common
+import Job
 import MySQLWire
 import Terminal
 
 /// `--repair`: undoes a plan column by column, while other sessions write to the same rows.
 ///
-///     let repair = try RepairRun(undo, plan, on: target, settings, logLine: logLine)
+///     let repair = try RepairJob(undo, plan, on: target, settings, command, logLine: logLine)
 ///     guard repair.obstacles.isEmpty else { … }
-///     print(try repair.preview(), try repair.run())
-final class RepairRun {
+///     if try repair.propose(in: dialogue) { counts = try repair.perform(in: dialogue) }
+final class RepairJob: PlannedJob {
+    /// The error if the user answers no.
+    static var declined: ToolError { ToolError(.failure, "nothing was changed") }
+
     private let undo: UndoEngine
     private let plan: Plan
     private let context: RepairParts.Context
     private let replicas: ReplicaLag
-    /// The transactions of ``run()``; nil before it has begun to write.
-    private(set) var commits: OwnCommits?
+    /// Continues the run after an interruption.
+    private let command: RepairCommandLine
+    /// The transactions of ``repairRows()``; nil before it has begun to write.
+    private var commits: OwnCommits?
 
     /// Why nothing can be repaired; one line for each table.
     var obstacles: [String] { context.tables.obstacles.map(\.text) }
-    /// The tables whose rows are written by BINLOG statements, so that no trigger fires.
-    var triggeredTables: [TableName] { context.tables.triggered }
 
     /// Whether inserted rows are deleted.
-    var deletesRows: Bool { context.summary.statements.values.contains { $0.contains("DELETE") } }
+    private var deletesRows: Bool { context.summary.statements.values.contains { $0.contains("DELETE") } }
 
     /// Asks the target about the tables, and reads the later changes of their rows from the log. It changes nothing.
     init(
-        _ undo: UndoEngine, _ plan: Plan, on target: Target, _ settings: RepairSettings, logLine: @escaping (LogLevel, String) -> Void
+        _ undo: UndoEngine, _ plan: Plan, on target: Target, _ settings: RepairSettings, _ command: RepairCommandLine,
+        logLine: @escaping (LogLevel, String) -> Void
     ) throws(ToolError) {
         // With a filter, the server would still remember the rows as repaired.
         guard !plan.takesRunBack || undo.rows.isEmpty else {
@@ -44,6 +49,7 @@ final class RepairRun {
         let later = try Self.laterChanges(undo, plan, tables, names, on: target)
         self.undo = undo
         self.plan = plan
+        self.command = command
         replicas = try ReplicaLag(settings.replicas, passwordFile: undo.passwordFile, logLine: logLine)
         context = RepairParts.Context(
             target: target, settings: settings, tables: tables, summary: summary, names: names, later: later.changes, places: later.places,
@@ -79,14 +85,40 @@ final class RepairRun {
         return (later, TransactionNames.Places([keptNames]))
     }
 
+    func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard !dialogue.isConfirmed || dialogue.isDryRun else { return true }
+        dialogue.show(RepairText.plan(try preview(), context.settings, triggeredTables: context.tables.triggered, deletesRows: deletesRows))
+        guard !dialogue.isDryRun, dialogue.canAsk else {
+            dialogue.show(["Nothing was changed. To repair these rows:", "    \(command.text)"])
+            if dialogue.isDryRun { return false }
+            throw ToolError(.usage, file: "--repair", "there is no terminal to ask on", hint: "run the printed command, which has --yes")
+        }
+        guard dialogue.agrees() else { throw Self.declined }
+        return true
+    }
+
+    func perform(in dialogue: Dialogue) throws(ToolError) -> RepairCounts {
+        dialogue.show(["If this is interrupted, continue with:", "    \(command.text)"])
+        let counts = try repairRows()
+        dialogue.show(RepairText.result(counts, context.settings))
+        // The rows are repaired, so nothing here may change the exit code.
+        if let gtids = commits?.gtids() {
+            let value = (try? RepairCommandLine.value(ofGTIDs: gtids, temporaryFolder: undo.temporaryFolder)) ?? gtids
+            let login = undo.passwordFile.map { ["--password-file", $0] } ?? []
+            let reversal = RepairCommandLine.text(of: ["--repair", context.target.name, "--gtid", value] + login)
+            dialogue.show(["To take this run back:", "    \(reversal)"])
+        }
+        return counts
+    }
+
     /// Reads the rows without locks. It does not foresee unique keys, foreign keys, and changes of rows without a key.
-    func preview() throws(ToolError) -> RepairCounts {
+    private func preview() throws(ToolError) -> RepairCounts {
         try context.target.beginUndoing(isExclusive: false)
         return try pass(memory(), writing: nil)
     }
 
     /// Repairs the rows that no earlier run has repaired. After an error, the parts that were committed stay.
-    func run() throws(ToolError) -> RepairCounts {
+    private func repairRows() throws(ToolError) -> RepairCounts {
         let (target, settings) = (context.target, context.settings)
         guard context.names.count > 0 else { return RepairCounts() }
         let first = context.names[UInt64(context.names.count)]

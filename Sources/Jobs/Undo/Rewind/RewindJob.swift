@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
 import Glibc
+import Job
 import MySQLClient
 import MySQLWire
 import Terminal
@@ -12,7 +13,7 @@ import Terminal
 /// 1. It rolls back the XA transactions that these transactions have left prepared. Their locks could block the next step.
 /// 2. It undoes the committed row changes, as `--apply` does.
 /// 3. It prepares the XA transactions again that were prepared earlier, and that these transactions have ended.
-struct Rewind {
+struct RewindJob {
     /// Nothing else writes there. So only a transaction without a session can hold a lock, and waiting for longer rarely helps.
     private static let lockWaitSeconds = 3
 
@@ -34,20 +35,19 @@ struct Rewind {
         current = target
     }
 
-    /// - Returns: nil if everything is undone.
-    /// - Throws: errors after which the same command may succeed.
-    mutating func run(_ inputs: [String]) throws(ToolError) -> RewindRefusal? {
-        do {
-            try rewind(inputs)
-            return nil
-        } catch let error as ToolError {
-            return try refusal(for: error)
-        } catch {
-            return error as? RewindRefusal ?? RewindRefusal(.other, "\(error)")
-        }
+    /// Checks, asks on a terminal, and undoes. A dry run ends after the checks.
+    ///
+    /// - Returns: nil if everything is undone, or a dry run has found no obstacle.
+    /// - Throws: errors after which the same command may succeed; `failure` if the user declines.
+    mutating func run(_ inputs: [String], in dialogue: Dialogue) throws(ToolError) -> RewindRefusal? {
+        let planned: (work: Work, grants: Grants)
+        do { planned = try makePlan(inputs) } catch { return try refusal(for: error) }
+        guard try dialogue.allows("Rewinds \(target.name): \(planned.work.text)", needsYes: false) else { return nil }
+        do { try perform(planned.work, planned.grants) } catch { return try refusal(for: error) }
+        return nil
     }
 
-    private mutating func rewind(_ inputs: [String]) throws {
+    private mutating func makePlan(_ inputs: [String]) throws -> (work: Work, grants: Grants) {
         try Self.prepareSession(of: target)
         undo.schema = try target.schema(undo.rewrite) { [logLine] in logLine(.warning, $0) }
         let grants = try target.grants()
@@ -57,7 +57,10 @@ struct Rewind {
         undo.mode = .rewind(.selectedTransactions)
         let work = try check(whole, inputs, grants)
         for ended in work.plan.endedXA { _ = try changes(of: ended, grants) }
+        return (work, grants)
+    }
 
+    private mutating func perform(_ work: Work, _ grants: Grants) throws {
         for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }
         try undoRows(work)
         for ended in work.plan.endedXA where try !target.isPrepared(ended.xid) { try prepareAgain(ended, grants) }
@@ -78,6 +81,14 @@ struct Rewind {
         var plan: Plan
         var summary: PlanSummary
         var tables: TargetTables
+
+        /// What is done, for the user.
+        var text: String {
+            var steps = ["undoes \(summary.transactionCount.counting("transaction")) with \(summary.rowCount.counting("row"))"]
+            if !plan.preparedXA.isEmpty { steps.append("rolls back \(UInt64(plan.preparedXA.count).counting("XA transaction"))") }
+            if !plan.endedXA.isEmpty { steps.append("prepares \(UInt64(plan.endedXA.count).counting("XA transaction")) again") }
+            return steps.joined(separator: ", ")
+        }
     }
 
     private func check(_ undo: UndoEngine, _ inputs: [String], _ grants: Grants) throws -> Work {
@@ -110,12 +121,13 @@ struct Rewind {
     }
 
     /// A refusal, unless another attempt may succeed.
-    private func refusal(for error: ToolError) throws(ToolError) -> RewindRefusal {
-        if current.lastRefusal == .lockWaitTimeout, try target.hasOnlyPreparedTransactions() {
+    private func refusal(for cause: any Error) throws(ToolError) -> RewindRefusal {
+        guard let error = cause as? ToolError else { return cause as? RewindRefusal ?? RewindRefusal(.other, "\(cause)") }
+        if current.session.lastRefusal == .lockWaitTimeout, try target.hasOnlyPreparedTransactions() {
             return RewindRefusal(
                 .data, "a prepared XA transaction, which the other servers have too, locks rows that the undoing must read")
         }
-        if let code = current.lastRefusal, Self.passingErrors.contains(code) { throw error }
+        if let code = current.session.lastRefusal, Self.passingErrors.contains(code) { throw error }
         switch error.code {
         case .unreachable, .timedOut, .interrupted: throw error
         case .conflict, .damaged: return RewindRefusal(.data, error.reason)
@@ -131,7 +143,7 @@ struct Rewind {
     private func undoRows(_ work: Work) throws(ToolError) {
         do { try undoRows(work, locksExactly: false) } catch {
             // A prepared XA transaction may lock the rows beside these. Only then is it worth three round trips for each row.
-            guard target.lastRefusal == .lockWaitTimeout else { throw error }
+            guard target.session.lastRefusal == .lockWaitTimeout else { throw error }
             try undoRows(work, locksExactly: true)
         }
     }
@@ -170,7 +182,7 @@ struct Rewind {
         current = target
         // MySQL also calls an XID unknown while another session has it.
         guard try target.isPrepared(xid) else { return }
-        throw ToolError(.timedOut, file: target.connection.endpoint, "another session still has the XA transaction \(xid)")
+        throw ToolError(.timedOut, file: target.session.endpoint, "another session still has the XA transaction \(xid)")
     }
 
     /// A plan that repeats the changes of an XA transaction. It undoes the binlog that would undo them.

@@ -1,0 +1,133 @@
+import Common
+import Job
+import MySQLWire
+import Terminal
+
+/// `--apply`: undoes a plan on a server, or the rest of it if an earlier run was interrupted.
+struct ApplyJob: PlannedJob {
+    private let undo: UndoEngine
+    private let plan: Plan
+    private let target: Target
+    private let summary: PlanSummary
+    private let tables: TargetTables
+    private let logLine: (LogLevel, String) -> Void
+    /// The number of the plan's transactions that an earlier run of the same command has undone.
+    private let undoneBefore: UInt64
+    /// Why nothing can be undone; one line for each cause.
+    private(set) var obstacles: [String] = []
+
+    private var remainingCount: UInt64 { summary.transactionCount - min(undoneBefore, summary.transactionCount) }
+
+    /// Asks the target about the tables and about earlier runs. It changes nothing.
+    ///
+    /// - Parameter isDryRun: Whether other runs may go on. Otherwise they are locked out, so that the plan stays true.
+    init(_ undo: UndoEngine, _ plan: Plan, on target: Target, isDryRun: Bool, logLine: @escaping (LogLevel, String) -> Void)
+        throws(ToolError)
+    {
+        let summary = try undo.summary(plan)
+        let tables = try TargetTables(summary, of: plan, on: target)
+        try target.beginUndoing(isExclusive: !isDryRun)
+        let known = try RunProgress.undone(summary.run, on: target)
+        if known == nil, try RunProgress.isKnownElsewhere(summary.run, on: target) {
+            throw ToolError(
+                .usage, file: "--disable-log-bin", "an earlier run with the other setting of this option has begun to undo these changes",
+                hint: "run the command with the same options as before")
+        }
+        (self.undo, self.plan, self.target, self.summary, self.tables) = (undo, plan, target, summary, tables)
+        self.logLine = logLine
+        undoneBefore = known ?? 0
+        guard remainingCount > 0 else { return }
+        obstacles = try tables.obstacles.map(\.text) + HistoryCheck(undo, plan, summary, tables, on: target).obstaclesToApply()
+    }
+
+    /// A dry run undoes everything in one transaction, and rolls it back.
+    func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard remainingCount > 0 else {
+            logLine(
+                .notice,
+                summary.transactionCount == 0
+                    ? "there is nothing to undo"
+                    : "all \(summary.transactionCount) transactions have been undone before: \(target.progressTable) has the run "
+                        + "\(summary.run); delete it there to undo them again")
+            return false
+        }
+        if plan.undoneCount > 0 {
+            logLine(
+                .notice,
+                "the first \(plan.undoneCount) transactions have been undone before, according to \(target.progressTable), and are left out"
+            )
+        }
+        if undoneBefore > 0 {
+            logLine(.notice, "\(undoneBefore) of \(summary.transactionCount) transactions have been undone before, and are left out")
+        }
+        guard !dialogue.isDryRun else {
+            report(try undoTransactions(isDryRun: true), "can be undone at \(target.name); nothing was changed there")
+            return false
+        }
+        // No log level hides this before a question.
+        if undo.selectsEverything, dialogue.canAsk, !dialogue.isConfirmed {
+            logLine(.error, "there is no filter, so all row changes in the inputs are undone; --gtid selects some, and --repair lists them")
+        }
+        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) at \(target.name)", needsYes: false)
+    }
+
+    func perform(in dialogue: Dialogue) throws(ToolError) {
+        report(try undoTransactions(isDryRun: false), "have been undone at \(target.name)")
+    }
+
+    /// - Parameter result: What became of the `count` transactions.
+    private func report(_ count: UInt64, _ result: String) {
+        if count < remainingCount {
+            logLine(
+                .notice,
+                "\(remainingCount - count) transactions have been undone before, by other runs in \(target.progressTable), and are left out"
+            )
+        }
+        logLine(.notice, "\(count) transactions \(result)")
+        guard let change = plan.laterChange else { return }
+        logLine(
+            .warning,
+            "changes that were made after this run was begun are not undone (the first: \(change)); run the command again to undo them")
+    }
+
+    /// How often a transaction is tried if it meets the locks of other sessions.
+    private static let lockAttempts = 3
+
+    /// - Returns: The number of transactions of which something was undone.
+    private func undoTransactions(isDryRun: Bool) throws(ToolError) -> UInt64 {
+        let names = try undo.names(in: plan)
+        func schedule(_ ending: WholeTransactions.Ending, _ trialRun: TrialRun) throws(ToolError) -> WholeTransactions {
+            let undone = try RunProgress.undone(summary.run, on: target) ?? 0
+            let schedule = WholeTransactions(target, tables, summary, ending, undoneBefore: undone)
+            schedule.trialRun = trialRun
+            schedule.memory = (try UndoMemory(of: names, on: target, temporaryFolder: undo.temporaryFolder), names)
+            return schedule
+        }
+        try tables.announceRowEvents(of: plan, on: target)
+        let trialRun = isDryRun ? TrialRun() : try TrialRun(summary, on: target)
+        if !trialRun.isEmpty { try undo.walk(plan, ApplyOutput(try schedule(.trial, trialRun), tables, summary)) }
+        var ending = WholeTransactions.Ending.rollBack
+        if !isDryRun {
+            let inputs = plan.inputs.map(\.path)
+            ending = .commit(try RunProgress.begin(summary.run, transactions: summary.transactionCount, inputs: inputs, on: target))
+            for line in try RunProgress.unfinished(except: summary.run, on: target) { logLine(.warning, line) }
+            if let warning = target.filterWarning() { logLine(.warning, warning) }
+        }
+        var (count, attempts): (UInt64, Int) = (0, 0)
+        while true {
+            let schedule = try schedule(ending, trialRun)
+            do throws(ToolError) {
+                try undo.walk(plan, ApplyOutput(schedule, tables, summary))
+                return count + schedule.undoneCount
+            } catch {
+                guard error.code == .timedOut, target.hasMetLock else { throw error }
+                var error = error
+                error.reason += "; \(target.lockHolders())"
+                if !isDryRun { count += schedule.undoneCount }
+                attempts = schedule.undoneCount > 0 && !isDryRun ? 1 : attempts + 1
+                guard attempts < Self.lockAttempts else { throw error }
+                logLine(.warning, "\(error.reason); the transaction is rolled back, and tried again")
+            }
+        }
+    }
+}
