@@ -51,8 +51,8 @@ import ToolArguments
         #expect(try times(["--start-datetime", text, "--stop-datetime", text]) == [local, local])
         let named = try times(["--time-zone", "-05:00", "--start-datetime", text, "--until", text])
         #expect(named == [utc + 18_000_000_000, utc + 18_000_000_000])
-        #expect(try FilterOptions.parse(["--start-datetime", text]).times().map { $0.doubt == nil } == [local == utc])
-        #expect(try FilterOptions.parse(["--start-datetime", text, "--time-zone", "UTC"]).times().map(\.doubt) == [nil])
+        #expect(try FilterOptions.parse(["--start-datetime", text]).times().map { $0.ambiguity == nil } == [local == utc])
+        #expect(try FilterOptions.parse(["--start-datetime", text, "--time-zone", "UTC"]).times().map(\.ambiguity) == [nil])
         #expect(try FilterOptions.parse(["--since", text, "--time-zone", "BST"]).timeZoneWarning?.contains("Asia/Dhaka") == true)
     }
 

@@ -51,7 +51,7 @@ import Testing
         let time = try Self.time("7:05", on: "Europe/Berlin")
         #expect(time.notice == "--until 7:05 is 2027-01-15 07:05:00 UTC (2027-01-15 08:05:00 CET)")
         #expect(time.alternative?.microseconds == time.microseconds - 3_600_000_000)
-        #expect(time.doubt?.hasSuffix("if you mean 2027-01-15 07:05:00 CET, add --time-zone SYSTEM") == true)
+        #expect(time.ambiguity?.hasSuffix("if you mean 2027-01-15 07:05:00 CET, add --time-zone SYSTEM") == true)
         // It is 9:00 in Berlin, so the two meanings are on different days.
         #expect(try Self.time("8:30", on: "Europe/Berlin").alternative?.understood == "2027-01-15 08:30:00 CET")
         #expect(try Self.time("2026-10-25 02:30", on: "Europe/Berlin").alternative?.understood == "2026-10-25 02:30:00 CEST")
@@ -59,9 +59,9 @@ import Testing
     }
 
     @Test func `there is no doubt if a zone is named, or makes no difference`() throws {
-        for text in ["7:05Z", "7:05 CET", "-15m", "1800000000"] { #expect(try Self.time(text, on: "Europe/Berlin").doubt == nil) }
-        #expect(try Self.time("7:05", zone: "UTC", on: "Europe/Berlin").doubt == nil)
-        #expect(try Self.time("7:05", on: "Europe/London").doubt == nil)
+        for text in ["7:05Z", "7:05 CET", "-15m", "1800000000"] { #expect(try Self.time(text, on: "Europe/Berlin").ambiguity == nil) }
+        #expect(try Self.time("7:05", zone: "UTC", on: "Europe/Berlin").ambiguity == nil)
+        #expect(try Self.time("7:05", on: "Europe/London").ambiguity == nil)
         #expect(try Self.time("7:05", zone: "Asia/Tokyo").notice == "--until 7:05 is 2027-01-15 07:05:00 JST (2027-01-14 22:05:00 UTC)")
     }
 

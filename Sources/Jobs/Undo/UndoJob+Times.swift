@@ -12,7 +12,7 @@ extension UndoJob {
     package func confirm(_ times: [TypedTime], mayAsk: Bool) throws(ToolError) {
         for time in times { logLine(.notice, time.notice) }
         // SQL output is often piped into a client, and the plan of a dry run ends with a command to run.
-        let ambiguities = times.compactMap(\.doubt)
+        let ambiguities = times.compactMap(\.ambiguity)
         guard !ambiguities.isEmpty, mode != .check, !mode.comparesRows else { return }
         if mode.changesRows, mayAsk, !dialogue.isDryRun, dialogue.canAsk {
             return try dialogue.confirm(ambiguities.joined(separator: ". "))

@@ -75,11 +75,11 @@ package struct PitrJob: PlannedJob {
         dialogue.show(text: report.cutText)
         guard let replay, !dialogue.isDryRun else {
             try dialogue.print(result: report) { plan.isAtCut ? "" : report.statementText }
-            if !plan.isAtCut, let warning = time?.doubt { dialogue.warn(warning) }
+            if !plan.isAtCut, let warning = time?.ambiguity { dialogue.warn(warning) }
             return false
         }
         // One question is enough.
-        if try dialogue.confirm(warning: time?.doubt) { return true }
+        if try dialogue.confirm(warning: time?.ambiguity) { return true }
         if let time { try replay.forecast.check(unconfirmed: time) }
         return try dialogue.allows(
             "Makes \(mysql.endpoint) read-only, and applies \(Wording.transactions(report.transactions)) there", needsYes: false)

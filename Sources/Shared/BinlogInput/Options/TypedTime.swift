@@ -3,7 +3,7 @@ import FoundationEssentials
 
 /// A time that the user typed as the value of an option, and how it was understood.
 ///
-/// Every program prints ``notice`` on stderr. A command that changes data also asks or warns if there is a ``doubt``.
+/// Every program prints ``notice`` on stderr. A command that changes data also asks or warns if there is an ``ambiguity``.
 ///
 ///     let time = try TypedTime("14:05", option: "--until", timeZone: nil)
 ///     time.notice  // --until 14:05 is 2026-11-21 14:05:00 UTC (2026-11-21 15:05:00 CET)
@@ -67,7 +67,7 @@ package struct TypedTime: Sendable {
     }
 
     /// The text of the question or warning before data is changed, without a full stop; nil if the time has only one meaning.
-    package var doubt: String? {
+    package var ambiguity: String? {
         alternative.map { other in
             "\(typed) has no time zone, and this machine is not in UTC. It is read as \(understood); "
                 + "if you mean \(other.understood), add --time-zone \(other.timeZone)"

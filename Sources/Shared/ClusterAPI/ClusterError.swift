@@ -1,3 +1,0 @@
-import Common
-
-package typealias ClusterError = ToolError
