@@ -97,14 +97,4 @@ import Testing
         try session.query("DO 1")
         #expect(session.lastRefusal == nil)
     }
-
-    @Test func `waiting ends if the condition holds, or the time is over`() throws {
-        let server = Self.server()
-        defer { withExtendedLifetime(server) {} }
-        let session = try MySQLSession(to: server.url(), password: nil, profile: .serverDefaults)
-        var results = [false, false, true, false]
-        let first = try session.wait(atMost: nil, pollMilliseconds: 1) { results.removeFirst() }
-        let second = try session.wait(atMost: .zero) { results.removeFirst() }
-        #expect(first && !second && results.isEmpty)
-    }
 }

@@ -127,20 +127,4 @@ package final class MySQLSession {
     package func wait(for gtids: GTIDSet, seconds: Double) throws(ToolError) -> Bool {
         try value("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(gtids)', \(seconds))") == "0"
     }
-
-    /// Checks a condition at least once, and again until it holds.
-    ///
-    /// - Parameter timeout: nil for no limit.
-    /// - Returns: false if the time is over, or the stopper has ended the waiting.
-    package func wait(
-        atMost timeout: Duration?, pollMilliseconds: UInt64 = 100, stopper: Stopper = Stopper(),
-        until condition: () throws(ToolError) -> Bool
-    ) throws(ToolError) -> Bool {
-        let start = ContinuousClock.now
-        while try !condition() {
-            if let timeout, start.duration(to: .now) >= timeout { return false }
-            guard stopper.pause(milliseconds: pollMilliseconds) else { return false }
-        }
-        return true
-    }
 }
