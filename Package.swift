@@ -1,18 +1,17 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Other packages that depend on this one have it in a folder "checkouts". Xcode and Swift 6.4 suppress its warnings there, and the build fails if
-// they are errors at the same time.
-let isDependency = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts"
+// scripts/test sets this. The build of a user must not fail because a newer compiler has a new warning.
+let isStrict = Context.environment["KINGBUS_STRICT"] == "1"
 
 let settings: [SwiftSetting] =
     [
         .enableUpcomingFeature("ExistentialAny"),
         .enableUpcomingFeature("MemberImportVisibility"),
         .enableExperimentalFeature("Lifetimes"),
-    ] + (isDependency ? [] : [.treatAllWarnings(as: .error)])
+    ] + (isStrict ? [.treatAllWarnings(as: .error)] : [])
 
-let cSettings: [CSetting] = isDependency ? [] : [.treatAllWarnings(as: .error)]
+let cSettings: [CSetting] = isStrict ? [.treatAllWarnings(as: .error)] : []
 
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
 let httpClient = Target.Dependency.product(name: "AsyncHTTPClient", package: "async-http-client")

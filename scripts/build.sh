@@ -40,12 +40,12 @@ begin_build() {
         flock 8
     fi
     copy_sources "$sources"
-    unset KINGBUS_OPTIMISED
-    if [ "$1" = tests ] || [ -e "$scratch/debug/kingbusPackageTests.xctest" ]; then export KINGBUS_OPTIMISED=1; fi
+    unset KINGBUS_OPTIMISED KINGBUS_STRICT
+    if [ "$1" = tests ] || [ -e "$scratch/debug/kingbusPackageTests.xctest" ]; then export KINGBUS_OPTIMISED=1 KINGBUS_STRICT=1; fi
     # Whole modules without debug information take half of the processor time of swift build's defaults. A separate job for a module's interface
     # would read all of its files a second time. Without the check of imports, a module could use any other that happens to be built already.
     flags=(
-        --package-path "$sources" --scratch-path "$scratch" --disable-index-store -debug-info-format none
+        --build-system native --package-path "$sources" --scratch-path "$scratch" --disable-index-store -debug-info-format none
         -Xswiftc -wmo -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -no-emit-module-separately-wmo --explicit-target-dependency-import-check error
     )
 }

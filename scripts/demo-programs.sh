@@ -75,7 +75,7 @@ start_build() {
     set +m
     builder=$!
     # The nodes would warn of an unknown variable.
-    unset KINGBUS_OPTIMISED
+    unset KINGBUS_OPTIMISED KINGBUS_STRICT
     trap 'kill -- "-$builder" 2>/dev/null || true' EXIT
 }
 
