@@ -321,10 +321,12 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-// scripts/test has the product optimised, as users build it: tests compute for less long, and meet what only an optimiser does. Packages that
-// depend on this one never see the flag. The simulations spend much of their time in their own code.
-if Context.environment["KINGBUS_OPTIMISED"] == "1" {
-    for target in package.targets where target.type == .regular || target.type == .executable || target.name == "SimulationTests" {
+// scripts/test optimises the modules in which its tests spend their time ("hot"). Its long run checks times, and must meet what only an optimiser
+// does, so it optimises the whole product ("all"). Packages that depend on this one never see the flag.
+if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
+    let hot = ["CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "TestSupport"]
+    let all = package.targets.filter { $0.type == .regular || $0.type == .executable }.map(\.name) + ["SimulationTests"]
+    for target in package.targets where (optimised == "all" ? all : hot).contains(target.name) {
         if target.name == "CChecksums" {
             target.cSettings = (target.cSettings ?? []) + [.unsafeFlags(["-O2"])]
         } else {

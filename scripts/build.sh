@@ -1,7 +1,7 @@
 # The build that scripts/demo and scripts/test share. A script sources this file in the root of the checkout.
 #
 # It is a debug build of a copy of the checkout, in the cache that all checkouts use. The other packages are never optimised, so they are compiled
-# only once. Kingbus's own modules are optimised for the tests, and for a demo after them.
+# only once. Package.swift names the modules that are optimised for the tests, and for a demo after them.
 # shellcheck shell=bash
 
 cache=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}
@@ -41,7 +41,8 @@ begin_build() {
     fi
     copy_sources "$sources"
     unset KINGBUS_OPTIMISED KINGBUS_STRICT
-    if [ "$1" = tests ] || [ -e "$scratch/debug/kingbusPackageTests.xctest" ]; then export KINGBUS_OPTIMISED=1 KINGBUS_STRICT=1; fi
+    if [ "$1" = tests ] || [ -e "$scratch/debug/kingbusPackageTests.xctest" ]; then export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1; fi
+    if [ "$1" = tests ] && [ -n "${KINGBUS_LONG:-}" ]; then KINGBUS_OPTIMISED=all; fi
     # Whole modules without debug information take half of the processor time of swift build's defaults. A separate job for a module's interface
     # would read all of its files a second time. Without the check of imports, a module could use any other that happens to be built already.
     flags=(

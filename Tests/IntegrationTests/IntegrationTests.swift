@@ -1,12 +1,17 @@
+import TestSupport
 import Testing
 
 /// The suites that start servers are extensions of this one. Only a few suites run at the same time, and each runs its tests one after the other. So
 /// the machine is about equally busy during each test, and the same deadlines fit all.
 @Suite(.fewAtATime) enum IntegrationTests {}
 
-/// Lets a suite begin when fewer than ``Turns/count`` others run.
+/// Lets a suite begin when fewer than ``Turns/count`` others run. The quick run leaves it out.
 struct TurnTrait: SuiteTrait, TestTrait, TestScoping {
     let isRecursive = true
+
+    func prepare(for test: Test) async throws {
+        try await ConditionTrait.enabled(if: runsAllTests, "scripts/test runs the tests with servers").prepare(for: test)
+    }
 
     func scopeProvider(for test: Test, testCase: Test.Case?) -> TurnTrait? {
         // The suite that contains the others gets no turn. It would keep the turn until all others have ended.

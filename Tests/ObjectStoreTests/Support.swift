@@ -15,6 +15,7 @@ enum StoreKind: CaseIterable, Sendable {
 
     /// The shared server; see ``place(proxied:)``.
     func server() async throws -> S3Server {
+        guard runsAllTests else { try Test.cancel("scripts/test runs the tests with servers") }
         guard let server = try await S3Server.shared(self == .moto ? .moto : self == .minio ? .minio : .seaweed) else {
             try Test.cancel("needs the server \(self), which this machine cannot install")
         }
