@@ -14,7 +14,8 @@ extension IntegrationTests {
         /// Twelve clients that stay with one server, and connect again at once. Half of them have a transaction open for a while.
         private static func pool(at name: String, first: String = "") -> [Writer] {
             (0..<12).map { index in
-                Writer(target: .server(name), user: "app", retryPause: .milliseconds(5), expects: { _ in true }) { number in
+                Writer(target: .server(name), user: "app", pause: .milliseconds(20), retryPause: .milliseconds(5), expects: { _ in true }) {
+                    number in
                     let insert = "INSERT INTO safe.t VALUES (\(number), 0)"
                     return first + (index.isMultiple(of: 2) ? insert : "BEGIN; \(insert); DO SLEEP(\(index) / 100); COMMIT")
                 }
@@ -96,7 +97,9 @@ extension IntegrationTests {
             let site = try await Site.forFailover()
             try await site.primary.execute("GRANT ALL ON *.* TO app")
             try await site.cluster.control("failover", "settings", "--max-per-hour", "60")
-            let (clients, rounds) = (site.failoverClients(), isLongRun ? 10 : 1)
+            var follower = Self.pool(at: "db1")[0]
+            (follower.target, follower.timeout) = (.primary, .seconds(1))
+            let (clients, rounds) = (WritingClients(of: site, [follower]), isLongRun ? 10 : 1)
             try await clients.write {
                 for _ in 0..<rounds {
                     try await clients.write(with: Self.pool(at: try await site.settleServers())) {
@@ -124,13 +127,24 @@ extension IntegrationTests {
             let former = site["db1"]
             try await site.waitForConnections(to: "db1")
             try await site.silenceHost(of: "db1")
-            async let statement = former.query("CREATE USER late")
+            // A job that makes one account after the other.
+            let job = Task {
+                var reported = 0
+                while !Task.isCancelled {
+                    if (try? await former.query("CREATE USER u\(UInt32.random(in: 0 ... .max))")) != nil { reported += 1 }
+                }
+                return reported
+            }
+            defer { job.cancel() }
             try await eventually("logins to hang") { (try? await former.query("DO 1", within: .seconds(2))) == nil }
             try await site.waitForPrimary(otherThan: "db1")
+            former.signal(SIGSTOP)
             try await site.revive("db1")
+            try await eventually("a login to get no greeting") { site.cluster.logs.contains("did not send the greeting") }
+            former.signal(SIGCONT)
             try await site.waitToHold("db1", because: "cannot be undone")
-            let answer = try? await statement
-            #expect(answer == nil)
+            job.cancel()
+            #expect(await job.value == 0)
         }
 
         @Test("a user without a role gets advice, and a former primary is fenced although waiting commits have all its connections")
@@ -139,7 +153,7 @@ extension IntegrationTests {
             try await site.primary.execute("GRANT ALL ON *.* TO app; DROP ROLE kingbus_role")
             try await site.insist("servers", "list") { $0.contains("SET DEFAULT ROLE kingbus_role TO `kingbus`@`%`") }
             try await site.insist("status")
-            try await site.waitForConnections(to: "db1")
+            try await site.waitForConnections(to: "db1", reserve: 1)
             try await site.cluster.control("upstream", "stop", "--yes")
             let clients = WritingClients(of: site, (0..<3).flatMap { _ in Self.pool(at: "db1") })
             try await clients.write {

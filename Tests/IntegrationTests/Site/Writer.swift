@@ -15,8 +15,8 @@ struct Writer: Sendable {
     var timeout = Duration.seconds(120)
     /// Between two transactions.
     var pause = Duration.zero
-    /// The shortest pause after an error.
-    var retryPause = Duration.milliseconds(50)
+    /// After an error; nil for the usual pause, and at least 50 ms.
+    var retryPause: Duration?
     /// Whether the test expects an error. Any other error is recorded as an issue, and ends this client.
     var expects: @Sendable (any Error) -> Bool = { _ in false }
     /// The statements of the transaction with this number. The numbers begin with 1, and no two transactions have the same one.

@@ -96,7 +96,7 @@ final class WritingClients: Sendable {
                     Issue.record(error, "a client's transaction has failed")
                     return
                 }
-                pause = max(pause, writer.retryPause)
+                pause = writer.retryPause ?? max(pause, .milliseconds(50))
             }
             if pause > .zero { try? await Task.sleep(for: pause) }
         }

@@ -32,8 +32,8 @@ struct Fence {
     /// - Parameter session: holds the ``TaskLock``.
     init(in session: ServerSession) throws(ServerTaskError) {
         self.session = session
-        closer = try ServerSession(at: session.target)
-        spare = try ServerSession(at: session.target)
+        closer = try Self.connect(to: session.target)
+        spare = try Self.connect(to: session.target)
         session.stopper.watch(session.connection)
     }
 
@@ -41,30 +41,15 @@ struct Fence {
     ///
     /// - Parameter unreported: see ``close(unreported:)``.
     static func run(at target: ServerTarget, unreported: inout GTIDSet) throws(ServerTaskError) {
-        var session: ServerSession
-        do throws(ServerTaskError) { session = try ServerSession(at: target) } catch {
-            guard let connection = target.reserve?.take() else { throw error }
-            session = ServerSession(connection, to: target)
-        }
+        let session = try connect(to: target)
         try session.takeLock()
-        let isAwaitingACK = try session.run("SHOW PROCESSLIST").isAwaitingACK
-        let limit = isAwaitingACK ? try session.raiseConnectionLimit() : nil
+        let sessions = try session.run("SHOW PROCESSLIST")
+        let limit = try session.raiseConnectionLimit(for: sessions.rows.count)
         defer {
             if let limit { _ = try? session.run("SET GLOBAL max_connections = \(limit)") }
             session.releaseLock()
         }
-        var fence: Fence
-        do throws(ServerTaskError) { fence = try Fence(in: session) } catch {
-            try session.keepOutClients(besides: [], unreported: &unreported)
-            // Steps 2 and 3 need only one connection, and end the commits that keep out the others.
-            if isAwaitingACK {
-                let end = try session.binlogEnd()
-                try session.disconnectClients(besides: [], unreported: &unreported)
-                try session.acknowledge(end)
-                session = try ServerSession(changing: target)
-            }
-            fence = try Fence(in: session)
-        }
+        var fence = try Fence(in: session)
         try fence.close(unreported: &unreported)
     }
 
@@ -91,6 +76,13 @@ struct Fence {
         throw ServerTaskError(
             reason: "its clients are disconnected, and their "
                 + (waitsForDisk ? "commits wait for its disk" : "statements have not ended yet"))
+    }
+
+    private static func connect(to target: ServerTarget) throws(ServerTaskError) -> ServerSession {
+        do throws(ServerTaskError) { return try ServerSession(at: target) } catch {
+            guard let connection = target.reserve?.take() else { throw error }
+            return ServerSession(connection, to: target)
+        }
     }
 
     private var ownIDs: [UInt32] { [closer.id, spare?.id].compactMap(\.self) }
@@ -126,10 +118,12 @@ extension ServerSession {
     /// A waiting commit keeps its connection after its client is gone, and that client connects again. This makes room for both. If the leader
     /// dies, the higher limit stays until the server's next start.
     ///
-    /// - Returns: the former `max_connections`.
-    fileprivate func raiseConnectionLimit() throws(ServerTaskError) -> UInt32? {
+    /// - Returns: the former `max_connections`; nil if it is high enough.
+    fileprivate func raiseConnectionLimit(for sessions: Int) throws(ServerTaskError) -> UInt32? {
         let limit = try run("SELECT @@GLOBAL.max_connections").text(row: 0, column: 0).flatMap { UInt32($0) }
-        try run("SET GLOBAL max_connections = 2 * @@GLOBAL.max_connections + 200")
+        let needed = 3 * sessions + 50
+        guard let limit, limit < needed else { return nil }
+        try run("SET GLOBAL max_connections = \(needed)")
         return limit
     }
 

@@ -22,7 +22,7 @@ struct ServerTarget: Sendable {
     /// See ``RegisteredServer/answeredAt``.
     var answeredAt: UInt64?
     /// For the ``Fence``.
-    var reserve: ReserveConnection?
+    var reserve: ConnectionReserve?
 }
 
 /// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.
@@ -113,7 +113,7 @@ package final class ServerMonitor: Sendable {
     }
 
     /// Nil if the server is not registered.
-    func reserve(at name: String) -> ReserveConnection? { watchers[name]?.reserve }
+    func reserve(at name: String) -> ConnectionReserve? { watchers[name]?.reserve }
 
     /// Asks a server at once.
     func ask(_ name: String) { watchers[name]?.ask() }

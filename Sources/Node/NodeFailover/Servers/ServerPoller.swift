@@ -56,7 +56,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// The pause between two new logins, and between the second and third attempt if they fail, in milliseconds.
     private static let loginIntervals: (usual: UInt64, retry: UInt64) = (5000, 1000)
 
-    let reserve = ReserveConnection()
+    let reserve = ConnectionReserve()
     private let target: ServerTarget
     private let logger: Logger
     private let log: @Sendable () -> LogMoment
@@ -70,6 +70,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
     private var wasSilent = false
+    /// Whether the last login has reached the server's machine, and has failed. While a CREATE USER waits, the server may not even greet.
+    private var isLockedOut = false
     /// What the server had committed when the first thread last asked for its events.
     private var eventsReadAt = GTIDSet()
     /// The last reason that was logged.
@@ -185,7 +187,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             return (session != nil && isUrgent ? Self.hurriedInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
-            session = nil
+            (session, isLockedOut) = (nil, !wasConnected && error.code != .unreachable)
             let hasSign = monitor.locked {
                 if case .server = error.code { shared.see() }
                 if error.code == .unreachable { shared.outages.lost(at: .now()) }
@@ -221,7 +223,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             return (facts, hasTask)
         }
         // Without an answer, a former primary that lets nobody in would never be fenced.
-        if monitor.locked({ shared.failure != nil && !shared.isPrimary }), let answer = reserve.ask() { return answer }
+        if isLockedOut, !monitor.locked({ shared.isPrimary }), let answer = reserve.ask() { return answer }
         let (connection, facts, hasTask) = try login.connect { [weak self] in
             guard let self else { return }
             monitor.locked {
@@ -229,6 +231,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 shared.see()
             }
         }
+        isLockedOut = false
         // The spare connection of a full server is for the work that frees the others: the dump, or the fence.
         if !facts.isFull { session = (connection, facts) }
         monitor.locked { (shared.connectedAt, shared.failure, shared.isLoggingIn) = (facts.isFull ? nil : .now(), nil, false) }
@@ -265,7 +268,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             do throws(ClientError) {
                 let (connection, facts, _) = try login.connect {}
                 answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
-                reserve.renew(with: (connection, facts))
+                reserve.renew(with: connection, facts)
             } catch { failure = error }
             failures = failure == nil ? 0 : failures + 1
             monitor.locked {
