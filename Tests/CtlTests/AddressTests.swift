@@ -74,8 +74,8 @@ private final class ScriptedNode: Sendable {
         repeat {
             let start = ContinuousClock.now
             let endpoint = try await AdminClient.with(nodes.map(\.url), tool: "test") { client async throws(ToolError) in
-                _ = try await client.get("/v1/status")
-                return try await client.get("/v1/members").endpoint
+                try await client.request(API.status)
+                return try await client.request(API.members).endpoint
             }
             #expect(endpoint == nodes[2].url)
             times.append(ContinuousClock.now - start)

@@ -61,7 +61,7 @@ import Testing
         let error = await #expect(throws: ToolError.self) {
             try await AdminClient.with(
                 ["https://127.0.0.1:1"], authority: "/nowhere/ca.pem", tool: "test"
-            ) { client async throws(ToolError) in _ = try await client.get("/v1/status") }
+            ) { client async throws(ToolError) in try await client.request(API.status) }
         }
         #expect(error?.code == .usage && error?.message.contains("/nowhere/ca.pem") == true)
     }

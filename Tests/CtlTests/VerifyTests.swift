@@ -162,8 +162,8 @@ import Testing
 
     @Test("special characters of a name are encoded in a path")
     func pathPart() {
-        #expect(AdminClient.encoded(pathPart: "n-1._~") == "n-1._~")
-        #expect(AdminClient.encoded(pathPart: "a/b?c%d é") == "a%2Fb%3Fc%25d%20%C3%A9")
+        #expect(API.removeUser("n-1._~").path == "/v1/users/n-1._~")
+        #expect(API.removeUser("a/b?c%d é").path == "/v1/users/a%2Fb%3Fc%25d%20%C3%A9")
     }
 
     @Test("a problem that is also an alert is listed once")

@@ -6,15 +6,15 @@ extension AdminClient {
     /// - Throws: ``ToolError`` if a member's release is too old, or the token does not allow changes.
     package func checkDrillReports() async throws(ToolError) {
         var refusal: String?
-        do throws(ToolError) { refusal = try await get("/v1/drill").decoded(DrillAnswer.self).refusal } catch {
-            guard error.apiCode == "not_found" else { throw error }
+        do throws(ToolError) { refusal = try await call(API.drill).refusal } catch {
+            guard error.has(.notFound) else { throw error }
             refusal = "the release of the node that answers is too old to record a drill"
         }
         if let refusal {
-            throw ToolError(.failure, refusal, hint: "upgrade the members one at a time, and try again", apiCode: "members_too_old")
+            throw ToolError(.failure, refusal, hint: "upgrade the members one at a time, and try again", apiCode: .membersTooOld)
         }
         var report = DrillReport(failed: "none", reason: "it has not begun")
         report.dryRun = true
-        _ = try await put("/v1/drill", report)
+        try await request(API.recordDrill, report)
     }
 }

@@ -8,6 +8,8 @@ extension AdminClient {
 
         /// The address of the node that has answered.
         package var endpoint: String { raw.endpoint }
+        /// False if the node knows no leader, so that the answer may be out of date.
+        package var hasLeader: Bool { raw.hasLeader }
 
         /// - Throws: if this release does not understand the answer.
         package func decoded() throws(ToolError) -> Value where Value: Decodable { try raw.decoded(Value.self) }
@@ -48,7 +50,48 @@ extension AdminClient {
     package func request<Value>(
         _ route: Route<NoParameters, Value>, from endpoint: String, within time: Duration? = nil, isRetried: Bool = false
     ) async throws(ToolError) -> Reply<Value> {
+        assert(route.method == .get)
         guard let time else { return Reply(raw: try await get(route.path, from: endpoint)) }
         return Reply(raw: try await get(route.path, from: endpoint, within: time, isRetried: isRetried))
+    }
+
+    /// Reads from the nodes in turn, until an answer is good enough.
+    ///
+    /// - Returns: the first answer if none is.
+    package func request<Value: Sendable>(
+        _ route: Route<NoParameters, Value>, isCurrent: @escaping @Sendable (Reply<Value>) -> Bool
+    ) async throws(ToolError) -> Reply<Value> {
+        assert(route.method == .get)
+        return Reply(raw: try await get(route.path) { isCurrent(Reply(raw: $0)) })
+    }
+
+    /// Reads from one node only, which may wait up to 30 seconds for news.
+    package func requestNews<Value>(_ route: Route<NoParameters, Value>, from endpoint: String) async throws(ToolError) -> Reply<Value> {
+        assert(route.method == .get)
+        return Reply(raw: try await getNews(route.path, from: endpoint))
+    }
+
+    /// Posts to one node only.
+    package func request<Body, Value>(_ route: Route<Body, Value>, _ body: Body, to endpoint: String) async throws(ToolError) -> Reply<
+        Value
+    > {
+        assert(route.method == .post)
+        return Reply(raw: try await post(route.path, body, to: endpoint))
+    }
+
+    /// Reads a path from one node. Code that compares nodes takes this instead of a client, so that a test can play the nodes.
+    package typealias NodeReader = @Sendable (_ path: String, _ endpoint: String) async throws(ToolError) -> Answer
+
+    /// For ``Route/read(from:with:)``.
+    package var nodeReader: NodeReader {
+        return { path, endpoint async throws(ToolError) in try await self.get(path, from: endpoint) }
+    }
+}
+
+extension Route where Body == NoParameters, Value: Decodable {
+    /// Reads this route from one node, and decodes the answer.
+    package func read(from endpoint: String, with reader: AdminClient.NodeReader) async throws(ToolError) -> Value {
+        assert(method == .get)
+        return try await reader(path, endpoint).decoded(Value.self)
     }
 }

@@ -11,7 +11,7 @@ import Terminal
 /// Sends requests to a cluster's HTTP API, through any of its nodes.
 ///
 ///     let status = try await AdminClient.with(["http://n1:8707"], tool: "kingbus-ctl") { client async throws(ToolError) in
-///         try await client.get("/v1/status").decoded(StatusAnswer.self)
+///         try await client.call(API.status)
 ///     }
 package struct AdminClient: Sendable {
     private static let connectTimeout = TimeAmount.seconds(3)
@@ -50,7 +50,7 @@ package struct AdminClient: Sendable {
             self.body = body
         }
 
-        package func decoded<Value: Decodable>(_ type: Value.Type = Value.self) throws(ToolError) -> Value {
+        func decoded<Value: Decodable>(_ type: Value.Type = Value.self) throws(ToolError) -> Value {
             do { return try JSON.decode(type, from: body) } catch {
                 throw ToolError(
                     .failure, "\(endpoint): this version does not understand the answer (\(error))",
@@ -129,7 +129,7 @@ package struct AdminClient: Sendable {
     ///
     /// - Parameter isCurrent: whether an answer is good enough.
     /// - Returns: the first answer if none is.
-    package func get(
+    func get(
         _ path: String, isCurrent: @escaping @Sendable (Answer) -> Bool = \.hasLeader
     ) async throws(ToolError) -> Answer {
         let first = try await send(.GET, path)
@@ -145,7 +145,7 @@ package struct AdminClient: Sendable {
     }
 
     /// Asks one node only.
-    package func get(_ path: String, from endpoint: String) async throws(ToolError) -> Answer {
+    func get(_ path: String, from endpoint: String) async throws(ToolError) -> Answer {
         try await send(.GET, path, nil, to: endpoint)
     }
 
@@ -154,7 +154,7 @@ package struct AdminClient: Sendable {
     /// - Parameters:
     ///   - time: the longest time to wait for the answer, if it is shorter than usual.
     ///   - isRetried: whether to ask the node even if it was silent a moment ago.
-    package func get(
+    func get(
         _ path: String, from endpoint: String, within time: Duration, isRetried: Bool = false
     ) async throws(ToolError) -> Answer {
         try await send(.GET, path, nil, to: endpoint, within: min(TimeAmount(time), requestTimeout), isRetried: isRetried)
@@ -162,20 +162,20 @@ package struct AdminClient: Sendable {
 
     // Every change is idempotent or names the version that it replaces. So if one node fails, the client can send the change to another.
 
-    package func put(_ path: String, _ body: some RequestParameters) async throws(ToolError) -> Answer {
+    func put(_ path: String, _ body: some RequestParameters) async throws(ToolError) -> Answer {
         try await send(.PUT, path, try JSON.encode(body))
     }
 
-    package func post(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ToolError) -> Answer {
+    func post(_ path: String, _ body: some RequestParameters) async throws(ToolError) -> Answer {
         try await send(.POST, path, try JSON.encode(body))
     }
 
     /// Asks one node only.
-    package func post(_ path: String, _ body: some RequestParameters, to endpoint: String) async throws(ToolError) -> Answer {
+    func post(_ path: String, _ body: some RequestParameters, to endpoint: String) async throws(ToolError) -> Answer {
         try await send(.POST, path, try JSON.encode(body), to: endpoint)
     }
 
-    package func delete(_ path: String, _ body: some RequestParameters = NoParameters()) async throws(ToolError) -> Answer {
+    func delete(_ path: String, _ body: some RequestParameters) async throws(ToolError) -> Answer {
         try await send(.DELETE, path, try JSON.encode(body))
     }
 
@@ -183,12 +183,9 @@ package struct AdminClient: Sendable {
     private static let newsTimeout = TimeAmount.seconds(40)
 
     /// Asks one node only, which may wait for news before it answers.
-    package func getNews(_ path: String, from endpoint: String) async throws(ToolError) -> Answer {
+    func getNews(_ path: String, from endpoint: String) async throws(ToolError) -> Answer {
         try await send(.GET, path, nil, to: endpoint, within: Self.newsTimeout)
     }
-
-    /// A name as a part of a path. All characters but letters, digits, `-`, `.`, `_` and `~` are percent-encoded (RFC 3986, section 2.3).
-    package static func encoded(pathPart name: String) -> String { PercentCoding.encoded(name) }
 
     /// Asks the nodes in turn until one answers.
     private func send(_ method: HTTPMethod, _ path: String, _ body: [UInt8]? = nil) async throws(ToolError) -> Answer {
@@ -223,7 +220,7 @@ package struct AdminClient: Sendable {
         async let ready: Void = findAnsweringNode()
         let found = await withTaskGroup(of: (String, ClusterAnswer?)?.self) { group in
             for endpoint in endpoints {
-                group.addTask { (endpoint, try? await send(.GET, "/v1/cluster", nil, to: endpoint, isNoted: false).decoded()) }
+                group.addTask { (endpoint, try? await send(.GET, API.cluster.path, nil, to: endpoint, isNoted: false).decoded()) }
             }
             group.addTask {
                 try? await Task.sleep(for: Self.identityTime)
@@ -243,7 +240,7 @@ package struct AdminClient: Sendable {
                 .failure,
                 "the addresses lead to two clusters: \(first.endpoint) belongs to \(first.cluster.shownName), and \(other.endpoint) to "
                     + other.cluster.shownName, hint: "correct the addresses of \(option), or those in the file that names them",
-                apiCode: "other_cluster")
+                apiCode: .otherCluster)
         }
         let first = found.first?.cluster
         known.cluster.withLock { $0 = (name ?? first?.id).map { ($0, name ?? first?.name) } }
@@ -269,7 +266,9 @@ package struct AdminClient: Sendable {
             repeat {
                 if asksNext, asked < endpoints.count {
                     let number = asked
-                    group.addTask { (try? await send(.GET, "/healthz", nil, to: endpoints[number])) == nil ? .failed(number) : .answered }
+                    group.addTask {
+                        (try? await send(.GET, API.health.path, nil, to: endpoints[number])) == nil ? .failed(number) : .answered
+                    }
                     group.addTask {
                         try? await Task.sleep(for: Self.nextNodeDelay)
                         return .silent(number)
@@ -374,10 +373,10 @@ package struct AdminClient: Sendable {
             return ToolError(.notPermitted, message, hint: hint ?? "give the admin token with --token-file", apiCode: known?.code)
         case .gatewayTimeout: return ToolError(.timedOut, message, hint: hint, apiCode: known?.code)
         // A node that has just started or is cut off. Others may know a leader.
-        case .serviceUnavailable where known?.code == "no_leader":
+        case .serviceUnavailable where known?.code == APIErrorCode.noLeader.rawValue:
             return ToolError(.unreachable, message, hint: hint, apiCode: known?.code)
         // The tools only use paths that nodes of their own release have. Other nodes may run that already.
-        case .notFound where known?.code == "not_found":
+        case .notFound where known?.code == APIErrorCode.notFound.rawValue:
             return ToolError(
                 .unreachable, "\(endpoint): the node runs an older release, which cannot do this",
                 hint: "upgrade it, or name the address of an upgraded node", apiCode: known?.code)

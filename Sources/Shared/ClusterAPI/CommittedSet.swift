@@ -9,8 +9,6 @@ import MySQLWire
 /// 1. Before: the leader has committed an entry of its own term. It then has everything that earlier leaders committed.
 /// 2. After: a majority of the voters have not seen a later term. A later leader would have needed the votes of a majority.
 package struct CommittedSet: Sendable {
-    package typealias Get = @Sendable (_ path: String, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer
-
     package let gtidSet: GTIDSet
     package let leader: String
     package let term: UInt64
@@ -25,7 +23,7 @@ package struct CommittedSet: Sendable {
     ///
     /// - Parameter timeout: how long to ask again if they do not.
     package static func ask(
-        _ endpoints: [String], timeout: Duration = .seconds(10), get: Get
+        _ endpoints: [String], timeout: Duration = .seconds(10), get: AdminClient.NodeReader
     ) async throws(ToolError) -> CommittedSet {
         let end = ContinuousClock.now + timeout
         while true {
@@ -37,7 +35,7 @@ package struct CommittedSet: Sendable {
         }
     }
 
-    private static func askOnce(_ endpoints: [String], _ get: Get) async throws(ToolError) -> CommittedSet {
+    private static func askOnce(_ endpoints: [String], _ get: AdminClient.NodeReader) async throws(ToolError) -> CommittedSet {
         let first = try await answers(endpoints, get)
         guard let known = first.max(by: { $0.status.term < $1.status.term }) else {
             throw ToolError(
@@ -59,12 +57,12 @@ package struct CommittedSet: Sendable {
         guard let (status, endpoint) = found.first(where: { $0.status.leader == $0.status.node && $0.status.term == term }) else {
             throw ToolError(.unreachable, "no node that answers leads in term \(term)", hint: "name all nodes, or wait for an election")
         }
-        let entry = try await get("/v1/entries/\(status.commitIndex)", endpoint).decoded(EntryAnswer.self)
+        let entry = try await API.entry(String(status.commitIndex)).read(from: endpoint, with: get)
         guard entry.term == term else {
             throw ToolError(.timedOut, "\(status.node) has not committed anything in term \(term) yet")
         }
         // The set must be read after that entry was.
-        let leader = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
+        let leader = try await API.status.read(from: endpoint, with: get)
         // A follower with readers may know of a commit before the leader does.
         let commitIndex = found.reduce(leader.commitIndex) { max($0, $1.status.commitIndex) }
         guard leader.leader == leader.node, leader.term == term, leader.appliedIndex >= commitIndex else {
@@ -89,11 +87,11 @@ package struct CommittedSet: Sendable {
     private typealias Answer = (status: StatusAnswer, endpoint: String)
 
     /// The answers of all nodes that can be reached.
-    private static func answers(_ endpoints: [String], _ get: Get) async throws(ToolError) -> [Answer] {
+    private static func answers(_ endpoints: [String], _ get: AdminClient.NodeReader) async throws(ToolError) -> [Answer] {
         var answers: [Answer] = []
         for endpoint in endpoints {
             do throws(ToolError) {
-                let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
+                let status = try await API.status.read(from: endpoint, with: get)
                 answers.append((status, endpoint))
             } catch { guard error.code == .unreachable || error.code == .timedOut else { throw error } }
         }
@@ -109,6 +107,6 @@ package struct CommittedSet: Sendable {
 extension AdminClient {
     /// Asks the cluster for everything that it has committed.
     package func committedSet() async throws(ToolError) -> CommittedSet {
-        try await CommittedSet.ask(endpoints) { path, endpoint async throws(ToolError) in try await get(path, from: endpoint) }
+        try await CommittedSet.ask(endpoints, get: nodeReader)
     }
 }

@@ -19,7 +19,7 @@ extension ArchiveCommand {
         @OptionGroup var confirmation: Confirmation
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let archive = try await client.get("/v1/archive").decoded(ArchiveAnswer.self)
+            let archive = try await client.call(API.archive)
             let change =
                 "Stops using \(archive.url ?? "the archive"); replicas can then no longer get what only the archive has"
                 + (archive.keys > 0 ? ", and the cluster forgets the keys that decrypt it" : "")
@@ -27,7 +27,7 @@ extension ArchiveCommand {
                     ? ""
                     : ". The nodes may purge at once what is not archived yet\(archive.pendingBytes.map { ": \(Wording.bytes($0))" } ?? "")")
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
-            return try printArchive(try await client.changeArchive(.off))
+            return try printArchive(try await client.changeArchive(API.turnArchiveOff, NoParameters()))
         }
     }
 
@@ -57,14 +57,14 @@ extension ArchiveCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if force || confirmation.dryRun {
                 let hidden = try await client.hiddenTransactions(
-                    .resume(ArchiveResumption(force: force, dryRun: true)), connection.dialogue(with: confirmation))
+                    API.resumeArchive, ArchiveResumption(force: force, dryRun: true), connection.dialogue(with: confirmation))
                 let change =
                     "Begins a new timeline of the archive"
                     + (force ? "; another cluster that writes there pauses, and segments that the store lacks now are forgotten" : "")
                     + (hidden.map { "; \($0)" } ?? "")
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }
-            return try printArchive(try await client.changeArchive(.resume(ArchiveResumption(force: force))))
+            return try printArchive(try await client.changeArchive(API.resumeArchive, ArchiveResumption(force: force)))
         }
     }
 }

@@ -55,10 +55,8 @@ extension ArchiveCommand {
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.whileArchiveWorks { () throws(ToolError) in
-                try await client.post("/v1/archive/verify")
-            }
-            try report(ArchiveVerification(try answer.decoded(ArchiveAnswer.self)))
+            let answer = try await client.changeArchive(API.verifyArchive, NoParameters())
+            try report(ArchiveVerification(try answer.decoded()))
             return .success
         }
 
@@ -89,11 +87,11 @@ extension ArchiveCommand {
         @OptionGroup var confirmation: Confirmation
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let holes = try await client.get("/v1/archive").decoded(ArchiveAnswer.self).holes ?? []
+            let holes = try await client.call(API.archive).holes ?? []
             let lacking = holes.first { $0.firstIndex == firstIndex }?.gtidSet.map(Wording.set) ?? "the transactions"
             let change = "Gives up \(lacking) in the hole at entry \(firstIndex); the nodes no longer keep them for the archive"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
-            return try printArchive(try await client.post("/v1/archive/accept", ArchiveAcceptance(firstIndex: firstIndex)))
+            return try printArchive(try await client.request(API.acceptArchiveHole, ArchiveAcceptance(firstIndex: firstIndex)))
         }
     }
 }

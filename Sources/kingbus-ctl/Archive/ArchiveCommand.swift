@@ -30,8 +30,8 @@ struct ArchiveCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let deadline = ContinuousClock.now + Self.reportTime
             while true {
-                let answer = try await client.get("/v1/archive")
-                let archive = try answer.decoded(ArchiveAnswer.self)
+                let answer = try await client.request(API.archive)
+                let archive = try answer.decoded()
                 guard archive.state == .unknown, .now < deadline else {
                     try print(answer) { archive.text }
                     return archive.needsAttention ? .degraded : .success
@@ -83,8 +83,8 @@ struct ArchiveCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             var request = ArchivePurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
             if force { request.force = true }
-            let answer = try await client.changeArchive(.purge(request))
-            let plan = try answer.decoded(PurgeAnswer.self)
+            let answer = try await client.changeArchive(API.purgeArchive, request)
+            let plan = try answer.decoded()
             if confirmation.dryRun || (plan.segments == 0 && StandardStreams.canAsk) {
                 try print(answer) { plan.text }
                 return .success
@@ -92,8 +92,8 @@ struct ArchiveCommand: AsyncParsableCommand {
             let change = "Deletes \(plan.summary) from the archive; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
             guard try connection.dialogue(with: confirmation).allows(change + plan.lossOfBackup) else { return .success }
             request.dryRun = false
-            let done = try await client.changeArchive(.purge(request))
-            try print(done) { () throws(ToolError) in try done.decoded(PurgeAnswer.self).text }
+            let done = try await client.changeArchive(API.purgeArchive, request)
+            try print(done) { () throws(ToolError) in try done.decoded().text }
             return .success
         }
     }
@@ -101,8 +101,8 @@ struct ArchiveCommand: AsyncParsableCommand {
 
 extension CtlCommand {
     /// Prints the answer to a change of the archive.
-    func printArchive(_ answer: AdminClient.Answer) throws(ToolError) -> CtlOutcome {
-        try print(answer) { () throws(ToolError) in try answer.decoded(ArchiveAnswer.self).text }
+    func printArchive(_ answer: AdminClient.Reply<ArchiveAnswer>) throws(ToolError) -> CtlOutcome {
+        try print(answer) { () throws(ToolError) in try answer.decoded().text }
         return .success
     }
 }

@@ -46,7 +46,7 @@ extension CtlCommand {
         if outcome != .success { throw ExitCode(outcome.rawValue) }
     }
 
-    /// Prints the API's own answer, or the text that `table` makes of it.
+    /// Prints the bytes of any answer, or the text of `table`.
     func print(_ answer: AdminClient.Answer, table: () throws(ToolError) -> String) throws(ToolError) {
         switch connection.output {
         case .json:
@@ -58,6 +58,11 @@ extension CtlCommand {
             let separator = text.count(where: \.isNewline) > 1 ? "\n" : " "
             StandardStreams.write(Array(((answer.changedCluster.map { "\($0):\(separator)" } ?? "") + text).utf8))
         }
+    }
+
+    /// Prints the API's own answer, or the text that `table` makes of it.
+    func print<Value>(_ reply: AdminClient.Reply<Value>, table: () throws(ToolError) -> String) throws(ToolError) {
+        try print(reply.raw, table: table)
     }
 
     /// Prints a result that is not an answer of the API.

@@ -12,31 +12,33 @@ enum NameCompletion {
     private static let timeout = Duration.milliseconds(300)
 
     static let members: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
-        ask("/v1/members", words) { answer throws(ToolError) in try answer.decoded(MembersAnswer.self).members.map(\.name) }
+        ask(API.members, words) { $0.members.map(\.name) }
     }
 
     static let consumers: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
-        ask("/v1/consumers", words) { answer throws(ToolError) in try answer.decoded(ConsumersAnswer.self).consumers.map(\.name) }
+        ask(API.consumers, words) { $0.consumers.map(\.name) }
     }
 
     static let users: @Sendable ([String], Int, String) -> [String] = { words, _, _ in
-        ask("/v1/users", words) { answer throws(ToolError) in try answer.decoded(UsersAnswer.self).users.map(\.name) }
+        ask(API.users, words) { $0.users.map(\.name) }
     }
 
     static let clusters: @Sendable ([String], Int, String) -> [String] = { _, _, _ in KnownClusters().names }
 
-    private typealias Names = @Sendable (AdminClient.Answer) throws(ToolError) -> [String]
+    private typealias Names<Value> = @Sendable (Value) -> [String]
 
     private final class Found: Sendable {
         let names = Mutex<[String]?>(nil)
     }
 
     /// The parser calls this without `async`, so the request runs in a task.
-    private static func ask(_ path: String, _ words: [String], _ names: @escaping Names) -> [String] {
+    private static func ask<Value: APIObject>(_ route: Route<NoParameters, Value>, _ words: [String], _ names: @escaping Names<Value>)
+        -> [String]
+    {
         let deadline = ContinuousClock.now + timeout
         let result = Found()
         Task.detached {
-            let found = (try? await request(path, words, names)) ?? []
+            let found = (try? await request(route, words, names)) ?? []
             result.names.withLock { $0 = found }
         }
         while .now < deadline {
@@ -47,7 +49,9 @@ enum NameCompletion {
     }
 
     /// Asks all nodes at once, and takes the first answer.
-    private static func request(_ path: String, _ words: [String], _ names: @escaping Names) async throws -> [String] {
+    private static func request<Value: APIObject>(_ route: Route<NoParameters, Value>, _ words: [String], _ names: @escaping Names<Value>)
+        async throws -> [String]
+    {
         let access = try ClusterAccess(try ConnectionOptions.parse(connectionOptions(words)))
         let token = try access.tokenFile.map(SecretFile.read)
         return try await AdminClient.with(
@@ -55,7 +59,7 @@ enum NameCompletion {
         ) { client async throws(ToolError) in
             await withTaskGroup(of: [String]?.self) { group in
                 for endpoint in client.endpoints {
-                    group.addTask { try? await names(client.get(path, from: endpoint)) }
+                    group.addTask { try? await names(client.request(route, from: endpoint).decoded()) }
                 }
                 while let found = await group.next() {
                     guard let found else { continue }

@@ -33,8 +33,8 @@ struct AdoptCommand: CtlCommand {
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let deadline = ContinuousClock.now + (timeout?.duration ?? .seconds(60))
-        let answer = try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/adopt")
-        var progress = FailoverProgress(epoch: try answer.decoded(FailoverAnswer.self).epoch, beganAt: .now)
+        let answer = try await client.request(API.adoptServer(name))
+        var progress = FailoverProgress(epoch: try answer.decoded().epoch, beganAt: .now)
         let primary = try await FailoverCommand.Now.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
         guard primary.name == name else {
             throw ToolError(
@@ -42,7 +42,7 @@ struct AdoptCommand: CtlCommand {
                 hint: "kingbus-ctl servers list shows its problems")
         }
         try await FailoverCommand.Now.waitForWrites(to: name, client, until: deadline)
-        try print(try await client.get("/v1/primary")) { "\(name) is the primary\n" }
+        try print(try await client.request(API.primary)) { "\(name) is the primary\n" }
         return .success
     }
 }

@@ -79,7 +79,7 @@ struct FailoverCommand: AsyncParsableCommand {
             if dryRun { return try await showPlan(client) }
             var begin = ContinuousClock.now
             let outcome = away ? try await prepareNodesForReboot(client) : .success
-            let known = try await client.get("/v1/primary").decoded(PrimaryAnswer.self)
+            let known = try await client.call(API.primary)
             if away, known.address.map(ThisMachine.has) != true {
                 let result = known.server.map { JSONResult(server: $0, epoch: known.epoch, seconds: 0) }
                 try print(result: result) { "no primary runs on this machine\n" }
@@ -89,8 +89,8 @@ struct FailoverCommand: AsyncParsableCommand {
             if try confirm(leaving: known.server, in: connection.dialogue) { begin = .now }
             let deadline = begin + (timeout?.duration ?? .seconds(60))
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
-            let answer = try await client.post("/v1/failover", request)
-            let left = try answer.decoded(FailoverAnswer.self).epoch
+            let answer = try await client.request(API.changePrimary, request)
+            let left = try answer.decoded().epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
             let primary = try await Self.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
             try await Self.waitForWrites(to: primary.name, client, until: deadline)
@@ -125,7 +125,7 @@ struct FailoverCommand: AsyncParsableCommand {
         private func showPlan(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             var request = FailoverRequest(to: to, force: force ? true : nil)
             request.dryRun = true
-            guard let plan = try await client.post("/v1/failover", request).decoded(FailoverAnswer.self).plan else {
+            guard let plan = try await client.call(API.changePrimary, request).plan else {
                 throw ToolError(.failure, "the answer has no plan")
             }
             try print(result: plan) { plan.text }
@@ -136,13 +136,13 @@ struct FailoverCommand: AsyncParsableCommand {
         ///
         /// - Returns: `degraded` if the nodes on the other machines are no majority.
         private func prepareNodesForReboot(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+            let status = try await client.call(API.status)
             let (here, elsewhere) = (
                 status.members.filter { ThisMachine.has($0.peer) }, status.members.filter { !ThisMachine.has($0.peer) }
             )
             let next = elsewhere.filter { $0.reachable && $0.role == .follower }.max { $0.matchIndex ?? 0 < $1.matchIndex ?? 0 }
             if here.contains(where: { $0.name == status.leader }), let next {
-                do throws(ToolError) { _ = try await client.post("/v1/leader/transfer", LeaderTransfer(to: next.name)) } catch {
+                do throws(ToolError) { try await client.request(API.transferLeadership, LeaderTransfer(to: next.name)) } catch {
                     warn("the leader stays on this machine: \(error)")
                 }
             }
@@ -168,7 +168,7 @@ struct FailoverCommand: AsyncParsableCommand {
             guard primary != wanted else { return nil }
             let hint = "kingbus-ctl history shows why"
             if primary == former { return ToolError(.failure, "the change was given up: \(primary) is the primary again", hint: hint) }
-            return wanted.map { ToolError(.failure, "\(primary) is the primary instead of \($0)", hint: hint, apiCode: "other_primary") }
+            return wanted.map { ToolError(.failure, "\(primary) is the primary instead of \($0)", hint: hint, apiCode: .otherPrimary) }
         }
 
         /// - Parameter endpoint: the node that has accepted the request. Others may not know of it yet.
@@ -177,7 +177,7 @@ struct FailoverCommand: AsyncParsableCommand {
         ) async throws(ToolError) -> (name: String, epoch: UInt64) {
             while true {
                 let answer = try await ask(client, endpoint)
-                switch progress.take(try answer.decoded(ServersAnswer.self), at: .now) {
+                switch progress.take(try answer.decoded(), at: .now) {
                 case .done(let name, let epoch): return (name, epoch)
                 case .givenUp(let reason): throw ToolError(.failure, "the change was given up: \(reason)")
                 case .waiting(let reason):
@@ -191,23 +191,22 @@ struct FailoverCommand: AsyncParsableCommand {
             }
         }
 
-        private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer {
+        private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
             do throws(ToolError) {
                 // The node may have gone silent, or be cut off.
-                let answer = try await client.get("/v1/servers", from: endpoint, within: .seconds(client.endpoints.count > 1 ? 2 : 10))
+                let answer = try await client.request(API.servers, from: endpoint, within: .seconds(client.endpoints.count > 1 ? 2 : 10))
                 if answer.hasLeader { return answer }
             } catch { guard error.isTemporary else { throw error } }
-            return try await client.get("/v1/servers")
+            return try await client.request(API.servers)
         }
 
         /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times.
         static func waitForWrites(
             to name: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
         ) async throws(ToolError) {
-            let path = "/v1/servers/\(AdminClient.encoded(pathPart: name))/primary"
             while true {
                 for endpoint in client.endpoints {
-                    if (try? await client.get(path, from: endpoint, within: .seconds(1))) != nil { return }
+                    if (try? await client.request(API.primaryCheck(name), from: endpoint, within: .seconds(1))) != nil { return }
                 }
                 guard .now < deadline else {
                     throw ToolError(
@@ -241,7 +240,7 @@ struct FailoverCommand: AsyncParsableCommand {
         var state: Switch
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.put("/v1/failover", FailoverChange(automatic: state == .on))
+            let answer = try await client.request(API.setFailover, FailoverChange(automatic: state == .on))
             try print(answer) { "automatic failover is \(state)\n" }
             return .success
         }

@@ -64,9 +64,10 @@ struct FailoverSettingsCommand: CtlCommand {
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let path = "/v1/failover/settings"
-        let answer = change == FailoverSettingsChange() ? try await client.get(path) : try await client.put(path, change)
-        try print(answer) { () throws(ToolError) in try answer.decoded(FailoverSettingsAnswer.self).text }
+        let answer =
+            change == FailoverSettingsChange()
+            ? try await client.request(API.failoverSettings) : try await client.request(API.setFailoverSettings, change)
+        try print(answer) { () throws(ToolError) in try answer.decoded().text }
         return .success
     }
 }

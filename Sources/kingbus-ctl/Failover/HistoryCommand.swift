@@ -27,8 +27,8 @@ struct HistoryCommand: CtlCommand {
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let answer = try await client.get("/v1/history" + (limit.map { "?limit=\($0)" } ?? ""))
-        try print(answer) { () throws(ToolError) in try answer.decoded(HistoryAnswer.self).text }
+        let answer = try await client.request(API.history(limit: limit))
+        try print(answer) { () throws(ToolError) in try answer.decoded().text }
         return .success
     }
 }

@@ -16,8 +16,6 @@ struct MaintenanceCommand: AsyncParsableCommand {
         subcommands: [On.self, Off.self, List.self]
     )
 
-    private static let path = "/v1/maintenance"
-
     struct On: CtlCommand {
         static let configuration = CommandConfiguration(
             abstract: "Begins a maintenance, or gives it another end. That of another person can only be extended.",
@@ -57,8 +55,9 @@ struct MaintenanceCommand: AsyncParsableCommand {
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.put(path, MaintenanceRequest(server: name, seconds: duration.seconds, reason: reason))
-            try print(answer) { () throws(ToolError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            let answer = try await client.request(
+                API.beginMaintenance, MaintenanceRequest(server: name, seconds: duration.seconds, reason: reason))
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }
@@ -80,8 +79,8 @@ struct MaintenanceCommand: AsyncParsableCommand {
         var name: String?
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.delete(path, MaintenanceEnd(server: name))
-            try print(answer) { () throws(ToolError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            let answer = try await client.request(API.endMaintenance, MaintenanceEnd(server: name))
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }
@@ -92,8 +91,8 @@ struct MaintenanceCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.get(path)
-            try print(answer) { () throws(ToolError) in try answer.decoded(MaintenanceListAnswer.self).text }
+            let answer = try await client.request(API.maintenance)
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }

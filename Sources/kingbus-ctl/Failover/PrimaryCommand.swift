@@ -30,8 +30,8 @@ struct PrimaryCommand: CtlCommand {
             try await follow(client)
             return .success
         }
-        let answer = try await client.get("/v1/primary")
-        let primary = try answer.decoded(PrimaryAnswer.self)
+        let answer = try await client.request(API.primary)
+        let primary = try answer.decoded()
         guard let line = primary.line else {
             throw primary.step == .none
                 ? ToolError(.failure, "no MySQL server is registered", hint: "see kingbus-ctl servers add --help")
@@ -45,7 +45,7 @@ struct PrimaryCommand: CtlCommand {
     private func follow(_ client: AdminClient) async throws(ToolError) {
         let output = FollowedPrimary(connection)
         // This prefers a node with a leader, so that the first line does not name a primary that was replaced.
-        do throws(ToolError) { guard try output.take(try await client.get("/v1/primary")) else { return } } catch {
+        do throws(ToolError) { guard try output.take(try await client.request(API.primary)) else { return } } catch {
             guard error.isTemporary else { throw error }
         }
         let failure = await withTaskGroup(of: ToolError?.self) { group in
@@ -61,7 +61,7 @@ struct PrimaryCommand: CtlCommand {
         while !Task.isCancelled {
             let known = output.epoch
             do throws(ToolError) {
-                guard try output.take(try await client.getNews("/v1/primary?after=\(known)", from: endpoint)) else { break }
+                guard try output.take(try await client.requestNews(API.primary(after: known), from: endpoint)) else { break }
             } catch {
                 guard error.isTemporary else { return error }
                 if !Task.isCancelled { output.failed(endpoint, error) }
@@ -85,13 +85,13 @@ private final class FollowedPrimary: Sendable {
     var epoch: UInt64 { state.withLock { $0.epoch } }
 
     /// - Returns: false if nobody reads the output any more.
-    func take(_ answer: AdminClient.Answer) throws(ToolError) -> Bool {
-        let primary = try answer.decoded(PrimaryAnswer.self)
+    func take(_ answer: AdminClient.Reply<PrimaryAnswer>) throws(ToolError) -> Bool {
+        let primary = try answer.decoded()
         return state.withLock { state in
             state.silent.remove(answer.endpoint)
             guard primary.epoch > state.epoch, let line = primary.line else { return true }
             state.epoch = primary.epoch
-            return StandardStreams.write(isJSON ? answer.body : Array(line.utf8))
+            return StandardStreams.write(isJSON ? answer.raw.body : Array(line.utf8))
         }
     }
 

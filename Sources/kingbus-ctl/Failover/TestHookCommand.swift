@@ -30,7 +30,7 @@ struct TestHookCommand: CtlCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let members = try await client.get("/v1/members").decoded(MembersAnswer.self).members.map(\.name)
+        let members = try await client.call(API.members).members.map(\.name)
         let request = HookTestRequest(id: .random(in: 0..<(1 << 48)))
         var (answers, failures): ([HookTestAnswer], [ToolError]) = ([], [])
         for endpoint in client.endpoints {
@@ -53,7 +53,7 @@ struct TestHookCommand: CtlCommand {
         -> HookTestAnswer
     {
         while true {
-            let answer = try await client.post("/v1/failover/hook", request, to: endpoint).decoded(HookTestAnswer.self)
+            let answer = try await client.request(API.testHook, request, to: endpoint).decoded()
             guard answer.running else { return answer }
             try? await Task.sleep(for: Self.pollInterval)
         }

@@ -86,7 +86,7 @@ struct LocateCommand: LogCommand {
         time?.report(connection)
         let answer = try await log.client.locate(target, after: after, listing: listing)
         if !answer.hasLeader { warn("\(answer.endpoint) knows no leader, so its log may lack the newest transactions") }
-        let cut = try answer.decoded(LocateAnswer.self)
+        let cut = try answer.decoded()
         if time != nil, cut.transaction != nil, cut.previous == nil, !cut.purgedGTIDSet.isEmpty {
             warn("this is the oldest transaction that is kept; purged ones may also have been committed at this time or later")
         }

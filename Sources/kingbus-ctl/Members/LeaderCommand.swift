@@ -29,9 +29,9 @@ struct LeaderCommand: AsyncParsableCommand {
         var name: String?
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.post("/v1/leader/transfer", LeaderTransfer(to: name))
+            let answer = try await client.request(API.transferLeadership, LeaderTransfer(to: name))
             try print(answer) { () throws(ToolError) in
-                let leadership = try answer.decoded(LeaderAnswer.self)
+                let leadership = try answer.decoded()
                 return "\(leadership.leader) leads in term \(leadership.term)\n"
             }
             return .success

@@ -33,9 +33,9 @@ struct MembersCommand: AsyncParsableCommand {
         @OptionGroup var repetition: Repetition
 
         func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
-            let answer = try await client.get("/v1/members")
-            return CommandView(answer: answer) { () throws(ToolError) in
-                let members = try answer.decoded(MembersAnswer.self)
+            let answer = try await client.request(API.members)
+            return CommandView(answer: answer.raw) { () throws(ToolError) in
+                let members = try answer.decoded()
                 let releases = members.featureLevel.map { "\nversion  \(Releases.text(members.members, featureLevel: $0))\n" }
                 return MemberTable.text(members.members) + (releases ?? "")
             }
@@ -70,9 +70,9 @@ struct MembersCommand: AsyncParsableCommand {
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.post("/v1/members", MemberAddition(name: name, peer: peer))
+            let answer = try await client.request(API.addMember, MemberAddition(name: name, peer: peer))
             try print(answer) { () throws(ToolError) in
-                try answer.decoded(MembersAnswer.self).role(of: name) == .learner
+                try answer.decoded().role(of: name) == .learner
                     ? "member \(name) added; it votes once its log is complete (see kingbus-ctl members list)\n" : "\(name) is a member\n"
             }
             return .success
@@ -96,7 +96,7 @@ struct MembersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.post("/v1/members/\(AdminClient.encoded(pathPart: name))/promote")
+            let answer = try await client.request(API.promoteMember(name))
             try print(answer) { "member \(name) votes\n" }
             return .success
         }
@@ -122,7 +122,7 @@ struct MembersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
+            let status = try await client.call(API.status)
             let members = status.members
             guard let member = members.first(where: { $0.name == name }) else {
                 throw ToolError(
@@ -142,11 +142,11 @@ struct MembersCommand: AsyncParsableCommand {
             return .success
         }
 
-        private func remove(_ client: AdminClient) async throws(ToolError) -> AdminClient.Answer {
-            do { return try await client.delete("/v1/members/\(AdminClient.encoded(pathPart: name))") } catch {
+        private func remove(_ client: AdminClient) async throws(ToolError) -> AdminClient.Reply<MembersAnswer> {
+            do { return try await client.request(API.removeMember(name)) } catch {
                 // The leader may have made the change and stopped before it answered. The request then went to another node.
-                let answer = try await client.get("/v1/members")
-                guard try answer.decoded(MembersAnswer.self).role(of: name) == nil else { throw error }
+                let answer = try await client.request(API.members)
+                guard try answer.decoded().role(of: name) == nil else { throw error }
                 return answer
             }
         }

@@ -20,9 +20,9 @@ struct ReplicasCommand: RepeatedCommand {
     @OptionGroup var repetition: Repetition
 
     func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
-        let answer = try await client.get("/v1/replicas")
-        return CommandView(answer: answer) { () throws(ToolError) in
-            let replicas = try answer.decoded(ReplicasAnswer.self).replicas
+        let answer = try await client.request(API.replicas)
+        return CommandView(answer: answer.raw) { () throws(ToolError) in
+            let replicas = try answer.decoded().replicas
             return replicas.isEmpty ? "no replica is connected\n" : ReplicaTable.text(replicas, hasTimes: true)
         }
     }

@@ -30,8 +30,8 @@ struct ConsumersCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.get("/v1/consumers")
-            try print(answer) { () throws(ToolError) in try answer.decoded(ConsumersAnswer.self).text }
+            let answer = try await client.request(API.consumers)
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }
@@ -69,9 +69,9 @@ struct ConsumersCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if let warning = holdBytes?.warning(asLimit: "--hold-bytes") { warn(warning) }
             let addition = ConsumerAddition(name: name, holdBytes: holdBytes, expandCompressed: expandCompressed ? true : nil)
-            let answer = try await client.post("/v1/consumers", addition)
+            let answer = try await client.request(API.addConsumer, addition)
             try print(answer) { () throws(ToolError) in
-                let consumer = try answer.decoded(ConsumersAnswer.self).consumers.first { $0.name == self.name }
+                let consumer = try answer.decoded().consumers.first { $0.name == self.name }
                 let name = name.onOneLine
                 let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(ShellText.word(name))\n"
                 return "up to \(consumer.map { Wording.bytes($0.holdBytes) } ?? Wording.absent) of the log are kept for \(name)\n"
@@ -99,18 +99,18 @@ struct ConsumersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let consumers = try await client.get("/v1/consumers").decoded(ConsumersAnswer.self).consumers
+            let consumers = try await client.call(API.consumers).consumers
             guard let consumer = consumers.first(where: { $0.name == name }) else {
                 throw ToolError(
                     .failure, "there is no consumer '\(name)'",
                     hint: consumers.isEmpty ? nil : "the consumers are \(consumers.map(\.name).joined(separator: ", "))")
             }
-            let last = try await client.get("/v1/segments").decoded([SegmentAnswer].self).last?.bytes ?? 0
+            let last = try await client.call(API.segments).last?.bytes ?? 0
             if confirmation.dryRun || consumer.behindBytes > last {
                 let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of the log are kept"
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }
-            let answer = try await client.delete("/v1/consumers/\(AdminClient.encoded(pathPart: name))")
+            let answer = try await client.request(API.removeConsumer(name))
             try print(answer) { "consumer \(name.onOneLine) removed\n" }
             return .success
         }

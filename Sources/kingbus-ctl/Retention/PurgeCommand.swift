@@ -51,8 +51,8 @@ struct PurgeCommand: CtlCommand {
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         var request = PurgeRequest(toGTIDSet: to?.asTypedGTIDSet, keepBytes: keepBytes, keepAge: keepAge, dryRun: true)
         if force { request.force = true }
-        let answer = try await client.post("/v1/purge", request)
-        let plan = try answer.decoded(PurgeAnswer.self)
+        let answer = try await client.request(API.purge, request)
+        let plan = try answer.decoded()
         // At a terminal there is nothing to confirm if nothing would be purged. A script always needs --yes, so that it does not fail only
         // on the day when there is something to purge.
         if confirmation.dryRun || (plan.segments == 0 && StandardStreams.canAsk) {
@@ -65,8 +65,8 @@ struct PurgeCommand: CtlCommand {
                     + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup)
         else { return .success }
         request.dryRun = false
-        let done = try await client.post("/v1/purge", request)
-        try print(done) { () throws(ToolError) in try done.decoded(PurgeAnswer.self).text }
+        let done = try await client.request(API.purge, request)
+        try print(done) { () throws(ToolError) in try done.decoded().text }
         return .success
     }
 }

@@ -17,8 +17,8 @@ struct RetentionCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.get("/v1/retention")
-            try print(answer) { () throws(ToolError) in try answer.decoded(RetentionAnswer.self).text }
+            let answer = try await client.request(API.retention)
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }
@@ -70,8 +70,8 @@ struct RetentionCommand: AsyncParsableCommand {
                 _ = try connection.dialogue(with: confirmation).allows("Sets the limits; nothing exceeds them now")
                 return .success
             }
-            let answer = try await client.put("/v1/retention", change)
-            try print(answer) { () throws(ToolError) in try answer.decoded(RetentionAnswer.self).text }
+            let answer = try await client.request(API.setRetention, change)
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }

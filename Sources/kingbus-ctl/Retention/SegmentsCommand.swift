@@ -21,10 +21,10 @@ struct SegmentsCommand: RepeatedCommand {
 
     func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
         // The files are the node's own, so it needs no leader.
-        let answer = try await client.get("/v1/segments") { _ in true }
-        guard connection.output == .table else { return CommandView(answer: answer) { "" } }
-        let status = try await client.get("/v1/status", from: answer.endpoint).decoded(StatusAnswer.self)
-        return CommandView(answer: answer) { () throws(ToolError) in
+        let answer = try await client.request(API.segments) { _ in true }
+        guard connection.output == .table else { return CommandView(answer: answer.raw) { "" } }
+        let status = try await client.request(API.status, from: answer.endpoint).decoded()
+        return CommandView(answer: answer.raw) { () throws(ToolError) in
             Self.table(try answer.decoded(), executed: status.executedGTIDSet)
         }
     }

@@ -36,16 +36,15 @@ struct ErrantCommand: CtlCommand {
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let path = "/v1/servers/\(AdminClient.encoded(pathPart: name))/errant"
         guard cover else {
-            let answer = try await client.get(path)
-            try print(answer) { () throws(ToolError) in try answer.decoded(ErrantAnswer.self).text(server: name) }
+            let answer = try await client.request(API.errant(name))
+            try print(answer) { () throws(ToolError) in try answer.decoded().text(server: name) }
             return .success
         }
         var request = CoverRequest(force: force ? true : nil)
         var covered = GTIDSet()
         while true {
-            let answer = try await client.post(path, request).decoded(CoverAnswer.self)
+            let answer = try await client.call(API.coverErrant(name), request)
             covered.formUnion((try? GTIDSet(parsing: answer.coveredGTIDSet)) ?? GTIDSet())
             if answer.remainingGTIDSet.isEmpty { break }
             guard !answer.coveredGTIDSet.isEmpty else {

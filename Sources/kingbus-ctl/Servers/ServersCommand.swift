@@ -32,8 +32,8 @@ struct ServersCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.get("/v1/servers")
-            try print(answer) { () throws(ToolError) in try answer.decoded(ServersAnswer.self).text }
+            let answer = try await client.request(API.servers)
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }
@@ -62,7 +62,7 @@ struct ServersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let servers = try await client.get("/v1/servers").decoded(ServersAnswer.self).servers
+            let servers = try await client.call(API.servers).servers
             guard let server = servers.first(where: { $0.name == name }) else {
                 throw ToolError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
             }
@@ -71,7 +71,7 @@ struct ServersCommand: AsyncParsableCommand {
                     "Load balancers that ask the nodes will refuse \(name), and its commits will still wait for the cluster")
             }
             let notes = try await client.remove(server, isLast: servers.count == 1)
-            try print(try await client.get("/v1/servers")) {
+            try print(try await client.request(API.servers)) {
                 "\(client.clusterName.map { "\($0): " } ?? "")\(name) removed\n" + notes.map { $0 + "\n" }.joined()
             }
             return .success
@@ -112,9 +112,9 @@ struct ServersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             guard try propose(in: connection.dialogue) else { return .success }
-            let answer = try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/rejoin")
+            let answer = try await client.request(API.rejoinServer(name))
             try print(answer) { () throws(ToolError) in
-                let server = try answer.decoded(ServersAnswer.self).servers.first { $0.name == name }
+                let server = try answer.decoded().servers.first { $0.name == name }
                 guard server?.standing != .member else { return "\(name) replicates, or is the primary\n" }
                 guard server?.version == nil else { return "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n" }
                 return "\(name) may rejoin, but Kingbus gets no answer from it; if it was set up again, use servers add --clone\n"

@@ -33,8 +33,8 @@ struct ClusterLine: Encodable, Sendable {
     private static func line(of name: String, _ access: Result<ClusterAccess, ToolError>, _ logLevel: LogLevel) async -> ClusterLine {
         do throws(ToolError) {
             return try await access.get().connect(logLevel: logLevel) { client async throws(ToolError) in
-                let status = try await client.get("/v1/status").decoded(StatusAnswer.self)
-                let primary = try await client.get("/v1/primary").decoded(PrimaryAnswer.self).server
+                let status = try await client.call(API.status)
+                let primary = try await client.call(API.primary).server
                 let problem = status.complaints.first?.headline
                 return ClusterLine(
                     name: name, state: problem == nil ? "healthy" : "degraded", primary: primary, leader: status.leader, problem: problem)

@@ -55,12 +55,12 @@ struct StatusCommand: RepeatedCommand {
         let deadline = ContinuousClock.now + Self.takeoverTime
         while true {
             // Nodes of older releases report only in the body that they have no leader.
-            let answer = try await client.get("/v1/status") { (try? $0.decoded(StatusAnswer.self).hasLeader) == true }
-            let status = try answer.decoded(StatusAnswer.self)
+            let answer = try await client.request(API.status) { (try? $0.decoded().hasLeader) == true }
+            let status = try answer.decoded()
             let servers = connection.output == .table || status.mayLackSemiSync ? await servers(client, answer.endpoint, status) : []
             let isChanging = status.isTakingOver || status.mayLackSemiSync && servers.contains { $0.role == .primary }
             guard isChanging, .now < deadline else {
-                return CommandView(answer: answer, outcome: status.complaints.isEmpty ? .success : .degraded) {
+                return CommandView(answer: answer.raw, outcome: status.complaints.isEmpty ? .success : .degraded) {
                     StatusText(status: status, palette: Palette(isOn: StandardStreams.showsColour), servers: servers).text
                 }
             }
@@ -72,7 +72,7 @@ struct StatusCommand: RepeatedCommand {
     /// The registered MySQL servers. If the node does not answer this request, the status is shown without them.
     private func servers(_ client: AdminClient, _ endpoint: String, _ status: StatusAnswer) async -> [ServerStatus] {
         guard status.hasServers else { return [] }
-        return (try? await client.get("/v1/servers", from: endpoint).decoded(ServersAnswer.self).servers) ?? []
+        return (try? await client.request(API.servers, from: endpoint).decoded().servers) ?? []
     }
 }
 

@@ -68,18 +68,18 @@ struct WaitCommand: CtlCommand {
             var obstacles: [String] = []
             var failures: [ToolError] = []
             for endpoint in endpoints {
-                let answer: AdminClient.Answer
+                let answer: AdminClient.Reply<StatusAnswer>
                 let isOnly = endpoints.count == 1
                 let time = max(isOnly ? deadline - clock.now : min(deadline - clock.now, answerTimeout), Self.pollInterval)
                 do throws(ToolError) {
-                    answer = try await client.get("/v1/status", from: endpoint, within: time, isRetried: isOnly || isSilent)
+                    answer = try await client.request(API.status, from: endpoint, within: time, isRetried: isOnly || isSilent)
                 } catch {
                     guard error.code == .unreachable else { throw error }
                     failures.append(error)
                     continue
                 }
                 if goal == .applied { endpoints = [endpoint] }
-                let status = try answer.decoded(StatusAnswer.self)
+                let status = try answer.decoded()
                 guard let obstacle = try obstacle(to: &condition, status, answer.endpoint) else {
                     let result = JSONResult(condition: goal.rawValue, gtidSet: "\(gtid)", node: status.node)
                     try print(result: result) { "" }

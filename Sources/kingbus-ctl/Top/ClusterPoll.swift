@@ -43,21 +43,21 @@ final class ClusterPoll: Sendable {
             let now = ContinuousClock.now
             var next = now + Self.interval
             do throws(ToolError) {
-                let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
+                let status = try await get(API.status, endpoint)
                 let isMain = picture.withLock { picture in
                     picture.add(status, from: endpoint, at: .now)
                     return picture.mainEndpoint(at: .now) == endpoint
                 }
                 let isLate = status.members.contains { (1.1..<Self.silence).contains($0.silentSeconds ?? 0) }
                 if isLate { next = now + Self.shortInterval }
-                if isMain, let consumers = try? await get("/v1/consumers", endpoint).decoded(ConsumersAnswer.self).consumers {
+                if isMain, let consumers = try? await get(API.consumers, endpoint).consumers {
                     picture.withLock { $0.consumers = consumers }
                 }
-                if isMain, status.hasServers, let servers = try? await get("/v1/servers", endpoint).decoded(ServersAnswer.self) {
+                if isMain, status.hasServers, let servers = try? await get(API.servers, endpoint) {
                     picture.withLock { $0.servers = servers }
                 }
                 if isMain, status.featureLevel ?? 0 >= FeatureLevel.five.rawValue,
-                    let history = try? await get("/v1/history?limit=\(Self.maxEvents)", endpoint).decoded(HistoryAnswer.self)
+                    let history = try? await get(API.history(limit: UInt64(Self.maxEvents)), endpoint)
                 {
                     picture.withLock { $0.history = history.events }
                 }
@@ -68,7 +68,7 @@ final class ClusterPoll: Sendable {
         }
     }
 
-    private func get(_ path: String, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer {
-        try await client.get(path, from: endpoint, within: Self.timeout, isRetried: true)
+    private func get<Value: Decodable>(_ route: Route<NoParameters, Value>, _ endpoint: String) async throws(ToolError) -> Value {
+        try await client.request(route, from: endpoint, within: Self.timeout, isRetried: true).decoded()
     }
 }

@@ -38,9 +38,9 @@ struct TrimCommand: CtlCommand {
         let result: BinlogTrim.Result
         do {
             result = try await BinlogTrim(directory: directory, index: logBinIndex).run(
-                servers: { () async throws(ToolError) in try await client.get("/v1/servers").decoded() },
+                servers: { () async throws(ToolError) in try await client.call(API.servers) },
                 claim: { (name, content) async throws(ToolError) in
-                    try await client.post("/v1/servers/\(AdminClient.encoded(pathPart: name))/trim", content).decoded()
+                    try await client.call(API.trimServer(name), content)
                 })
         } catch { throw ToolError(.failure, "nothing was cut: \(error)") }
         switch connection.output {

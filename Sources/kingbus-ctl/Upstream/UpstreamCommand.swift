@@ -16,8 +16,8 @@ struct UpstreamCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.get("/v1/upstream")
-            try print(answer) { () throws(ToolError) in try JSONRows.text(answer.body) }
+            let answer = try await client.request(API.upstream)
+            try print(answer) { () throws(ToolError) in try JSONRows.text(answer.raw.body) }
             return .success
         }
     }
@@ -63,7 +63,7 @@ struct UpstreamCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let candidates = try UpstreamURLs(parsing: urls)
-            let current = try await client.get("/v1/upstream").decoded(UpstreamAnswer.self)
+            let current = try await client.call(API.upstream)
             let list = candidates.urls.joined(separator: ", ")
             if !current.urls.isEmpty {
                 let change = "Replaces the upstream \(current.urls.joined(separator: ", ")) by \(list)"
@@ -75,7 +75,7 @@ struct UpstreamCommand: AsyncParsableCommand {
             let change = UpstreamChange(
                 urls: candidates.urls, password: try candidates.password(file: passwordFile, connection.logLevel), version: current.version,
                 force: force ? true : nil)
-            let answer = try await client.put("/v1/upstream", change)
+            let answer = try await client.request(API.setUpstream, change)
             try print(answer) { "upstream set: \(list)\n" }
             return .success
         }
@@ -87,7 +87,7 @@ struct UpstreamCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            try print(try await client.post("/v1/upstream/start")) { "upstream started\n" }
+            try print(try await client.request(API.startUpstream)) { "upstream started\n" }
             return .success
         }
     }
@@ -118,7 +118,7 @@ struct UpstreamCommand: AsyncParsableCommand {
                 ? "Acknowledges commits; the upstream then reports them although its other replicas may lack them"
                 : "Acknowledges no more commits; they wait for the upstream's other semi-synchronous replicas, also if there are none"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
-            try print(try await client.put("/v1/upstream/acknowledge", AcknowledgeChange(enabled: state == .on))) {
+            try print(try await client.request(API.setAcknowledging, AcknowledgeChange(enabled: state == .on))) {
                 state == .on ? "the cluster acknowledges commits\n" : "the cluster only listens\n"
             }
             return .success
@@ -151,7 +151,7 @@ struct UpstreamCommand: AsyncParsableCommand {
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.post("/v1/upstream/skip", UpstreamSkip(gtidSet: gtid.asTypedGTIDSet, force: force))
+            let answer = try await client.request(API.skipTransactions, UpstreamSkip(gtidSet: gtid.asTypedGTIDSet, force: force))
             try print(answer) { "skipped: \(gtid)\n" }
             return .success
         }
@@ -171,7 +171,7 @@ struct UpstreamCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let change = "Stops reading from the upstream; replicas get no new transactions"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
-            try print(try await client.post("/v1/upstream/stop")) { "upstream stopped\n" }
+            try print(try await client.request(API.stopUpstream)) { "upstream stopped\n" }
             return .success
         }
     }

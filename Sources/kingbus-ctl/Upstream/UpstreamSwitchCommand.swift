@@ -50,14 +50,14 @@ extension UpstreamCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let server = try UpstreamURLs(parsing: [url])
-            let current = try await client.get("/v1/upstream").decoded(UpstreamAnswer.self)
+            let current = try await client.call(API.upstream)
             let change = UpstreamSwitch(
                 url: server.urls[0], password: try server.password(file: passwordFile, connection.logLevel), version: current.version,
                 force: force ? true : nil)
             let deadline = ContinuousClock.now + (timeout?.duration ?? .seconds(60))
             try await send(change, client, until: deadline)
             let address = try await waitForPull(from: change.url, client, until: deadline)
-            try print(try await client.get("/v1/upstream")) { "the cluster reads from \(address)\n" }
+            try print(try await client.request(API.upstream)) { "the cluster reads from \(address)\n" }
             return .success
         }
 
@@ -67,7 +67,7 @@ extension UpstreamCommand {
         {
             while true {
                 do throws(ToolError) {
-                    _ = try await client.post("/v1/upstream/switch", change)
+                    try await client.request(API.switchUpstream, change)
                     return
                 } catch { guard error.code == .timedOut, .now < deadline else { throw error } }
                 try? await Task.sleep(for: Self.pollInterval)
@@ -80,7 +80,7 @@ extension UpstreamCommand {
         ) async throws(ToolError) -> HostPort {
             let wanted = (try? MySQLURL(parsing: url)).map { HostPort(host: $0.host, port: $0.port) }
             while true {
-                let upstream = try await client.get("/v1/status").decoded(StatusAnswer.self).upstream
+                let upstream = try await client.call(API.status).upstream
                 let address = upstream.host.map { HostPort(host: $0, port: upstream.port ?? MySQLURL.defaultPort) }
                 if let address, address == wanted, upstream.state == .running { return address }
                 guard .now < deadline else {

@@ -24,8 +24,8 @@ struct UsersCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.get("/v1/users")
-            try print(answer) { () throws(ToolError) in try answer.decoded(UsersAnswer.self).text }
+            let answer = try await client.request(API.users)
+            try print(answer) { () throws(ToolError) in try answer.decoded().text }
             return .success
         }
     }
@@ -55,12 +55,12 @@ struct UsersCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             var addition = UserAddition(name: name, password: try newPassword.read(for: name, warn: warn))
             if definitions { addition.definitions = true }
-            let answer = try await client.post("/v1/users", addition)
+            let answer = try await client.request(API.addUser, addition)
             try print(answer) { () throws(ToolError) in
-                let isFirst = try answer.decoded(UsersAnswer.self).users.count == 1
+                let isFirst = try answer.decoded().users.count == 1
                 return "user \(name) added\n" + (isFirst ? "it is the only user: nobody else can log in any more\n" : "")
             }
-            if let warning = try answer.decoded(UsersAnswer.self).warning { warn(warning) }
+            if let warning = try answer.decoded().warning { warn(warning) }
             return .success
         }
     }
@@ -93,9 +93,9 @@ struct UsersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let change = PasswordChange(name: name, password: try newPassword.read(for: name, warn: warn), keepOld: keepOld)
-            let answer = try await client.put("/v1/users", change)
+            let answer = try await client.request(API.changePassword, change)
             try print(answer) { () throws(ToolError) in
-                let end = try answer.decoded(UsersAnswer.self).users.first { $0.name == name }?.oldPasswordUntil
+                let end = try answer.decoded().users.first { $0.name == name }?.oldPasswordUntil
                 return "password of \(name) set; \(end.map { "the old one works until \($0)" } ?? "no older one works")\n"
             }
             return .success
@@ -129,10 +129,9 @@ struct UsersCommand: AsyncParsableCommand {
         var state: Switch
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let path = "/v1/users/\(AdminClient.encoded(pathPart: name))/definitions"
-            let answer = try await client.put(path, DefinitionsChange(enabled: state == .on))
+            let answer = try await client.request(API.setDefinitions(name), DefinitionsChange(enabled: state == .on))
             try print(answer) { "definitions are \(state) for \(name)\n" }
-            if let warning = try answer.decoded(UsersAnswer.self).warning { warn(warning) }
+            if let warning = try answer.decoded().warning { warn(warning) }
             return .success
         }
     }
@@ -155,11 +154,11 @@ struct UsersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let users = try await client.get("/v1/users").decoded(UsersAnswer.self).users
+            let users = try await client.call(API.users).users
             guard let user = users.first(where: { $0.name == name }) else {
                 throw ToolError(.failure, "there is no user '\(name)'", hint: "kingbus-ctl users list shows all users")
             }
-            let answer = try await client.delete("/v1/users/\(AdminClient.encoded(pathPart: name))")
+            let answer = try await client.request(API.removeUser(name))
             let connected =
                 "\(user.replicas) \(user.replicas == 1 ? "replica is" : "replicas are") connected as \(name), and cannot reconnect\n"
             try print(answer) { "user \(name) removed\n" + (user.replicas > 0 ? connected : "") }

@@ -3,11 +3,9 @@ import Common
 
 /// Asks every member of a cluster for its log's checksum, and compares them.
 struct ClusterVerification {
-    typealias Get = @Sendable (_ path: String, _ endpoint: String) async throws(ToolError) -> AdminClient.Answer
-
     /// The addresses to ask first. They are also tried for members that do not answer at the address that the cluster knows.
     let endpoints: [String]
-    let get: Get
+    let get: AdminClient.NodeReader
 
     private struct Candidate {
         var node: Agreement.Node
@@ -56,7 +54,7 @@ struct ClusterVerification {
         var removed: (StatusAnswer, String)?
         for endpoint in endpoints {
             do throws(ToolError) {
-                let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
+                let status = try await API.status.read(from: endpoint, with: get)
                 if status.removal == nil { return (status, endpoint) }
                 removed = removed ?? (status, endpoint)
             } catch {
@@ -74,7 +72,7 @@ struct ClusterVerification {
         var node = Agreement.Node(name: member.name, admin: known, appliedIndex: nil, executedGTIDSet: nil, chain: nil, problem: nil)
         for endpoint in (known.map { [$0] } ?? []) + endpoints.filter({ $0 != known }) {
             do throws(ToolError) {
-                let status = try await get("/v1/status", endpoint).decoded(StatusAnswer.self)
+                let status = try await API.status.read(from: endpoint, with: get)
                 guard status.node == member.name, status.clusterID == cluster.clusterID else {
                     // An address of --admin usually belongs to another member, which is no problem.
                     if endpoint == known { node.problem = "'\(status.node)' answers at \(endpoint)" }
@@ -98,7 +96,7 @@ struct ClusterVerification {
     }
 
     private func chain(at index: UInt64, _ endpoint: String) async throws(ToolError) -> String {
-        try await get("/v1/entries/\(index)", endpoint).decoded(EntryAnswer.self).chain
+        try await API.entry(String(index)).read(from: endpoint, with: get).chain
     }
 
     private func look(at index: UInt64, _ endpoints: [String]) async throws(ToolError) -> FirstDifference.Look {

@@ -24,7 +24,7 @@ struct VerifyCommand: CtlCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let agreement = try await ClusterVerification(endpoints: client.endpoints, get: client.get(_:from:)).run()
+        let agreement = try await ClusterVerification(endpoints: client.endpoints, get: client.nodeReader).run()
         try print(result: agreement.json) { agreement.text }
         return agreement.outcome
     }

@@ -32,7 +32,7 @@ struct Joining: Sendable {
 
     /// Like ``ask()``, but throws the cluster's own error.
     func request() async throws(ToolError) {
-        try await send { client async throws(ToolError) in try await client.post("/v1/members", addition) }
+        try await send { client async throws(ToolError) in try await client.request(API.addMember, addition) }
     }
 
     enum Finding: Hashable, Sendable {
@@ -49,7 +49,7 @@ struct Joining: Sendable {
         var finding = Finding.noCluster
         for url in urls {
             do throws(ToolError) {
-                try await send { client async throws(ToolError) in try await client.get("/v1/members", from: url) }
+                try await send { client async throws(ToolError) in try await client.request(API.members, from: url) }
                 return .cluster
             } catch {
                 guard error.code == .unreachable else { return .cluster }
@@ -62,7 +62,7 @@ struct Joining: Sendable {
         return finding
     }
 
-    private func send(_ request: (AdminClient) async throws(ToolError) -> AdminClient.Answer) async throws(ToolError) {
+    private func send(_ request: (AdminClient) async throws(ToolError) -> AdminClient.Reply<MembersAnswer>) async throws(ToolError) {
         _ = try await AdminClient.with(
             urls, token: token?.withBytes { String(decoding: $0, as: UTF8.self) }, authority: authority, tool: "kingbus-node",
             option: "--join", request)

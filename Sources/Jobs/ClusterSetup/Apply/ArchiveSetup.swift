@@ -43,9 +43,9 @@ package struct ArchiveSetup {
         return change
     }
 
-    package func perform(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> AdminClient.Answer {
-        let answer = try await client.changeArchive(.set(change))
-        if let expiry = try answer.decoded(ArchiveAnswer.self).expiry {
+    package func perform(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> AdminClient.Reply<ArchiveAnswer> {
+        let answer = try await client.changeArchive(API.setArchive, change)
+        if let expiry = try answer.decoded().expiry {
             dialogue.warn("a rule of the bucket deletes objects (\(expiry)); set --retain-age to a shorter time, or the archive gets holes")
         }
         return answer
@@ -54,7 +54,7 @@ package struct ArchiveSetup {
     /// The section of the credentials file that the URL names.
     private func credentials(_ client: AdminClient) async throws(ToolError) -> StoreCredentials? {
         guard let credentialsFile else { return nil }
-        let url = if let url { url } else { try await client.get("/v1/archive").decoded(ArchiveAnswer.self).url ?? "" }
+        let url = if let url { url } else { try await client.call(API.archive).url ?? "" }
         var profile: String?
         if case .s3(let location)? = try? StoreURL(parsing: url).place { profile = location.profile }
         do { return try StoreCredentials(file: credentialsFile, profile: profile) } catch {
@@ -86,8 +86,10 @@ package struct ArchiveSetup {
         guard settings.new == true else { return nil }
         var trial = change
         trial.dryRun = true
-        if let hidden = try await client.hiddenTransactions(.set(trial), dialogue) { return "Begins the archive again; \(hidden)" }
-        guard try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 0 else { return nil }
+        if let hidden = try await client.hiddenTransactions(API.setArchive, trial, dialogue) {
+            return "Begins the archive again; \(hidden)"
+        }
+        guard try await client.call(API.archive).segments > 0 else { return nil }
         return "Begins the archive again; replicas can then no longer get what only the former one has"
     }
 
@@ -96,9 +98,9 @@ package struct ArchiveSetup {
         let age = settings.retainAge?.amount.map { ArchivePurgeRequest(keepAge: $0, dryRun: true) }
         let requests = [bytes, age].compactMap(\.self)
         var most: PurgeAnswer?
-        if !requests.isEmpty, settings.new != true, try await client.get("/v1/archive").decoded(ArchiveAnswer.self).segments > 1 {
+        if !requests.isEmpty, settings.new != true, try await client.call(API.archive).segments > 1 {
             for request in requests {
-                let plan = try await client.changeArchive(.purge(request)).decoded(PurgeAnswer.self)
+                let plan = try await client.changeArchive(API.purgeArchive, request).decoded()
                 if plan.segments > most?.segments ?? 0 { most = plan }
             }
         }

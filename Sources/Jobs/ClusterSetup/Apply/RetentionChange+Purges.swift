@@ -7,7 +7,7 @@ extension RetentionChange {
     package func largestPurge(_ client: AdminClient) async throws(ToolError) -> PurgeAnswer? {
         var most: PurgeAnswer?
         for request in purges {
-            let plan = try await client.post("/v1/purge", request).decoded(PurgeAnswer.self)
+            let plan = try await client.call(API.purge, request)
             if plan.segments > most?.segments ?? 0 { most = plan }
         }
         return most

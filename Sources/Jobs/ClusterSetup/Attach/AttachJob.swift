@@ -87,7 +87,7 @@ package struct AttachJob: PlannedJob {
         let (facts, own) = (attachment.replica.facts, try attachment.lost())
         let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
         let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ToolError) in
-            do throws(ToolError) { return try await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction } catch {
+            do throws(ToolError) { return try await client.locate(.gtid(gtid)).decoded().transaction } catch {
                 // Nodes before 0.5.0 cannot search their log.
                 guard error.has(.gtidPurged, .gtidUnknown, .notFound) else { throw error }
                 return nil

@@ -57,7 +57,7 @@ package struct CloneJob: PlannedJob {
         let status = try await client.call(API.status)
         try status.requireHandover(for: "--clone")
         let answer = try await client.request(API.servers)
-        guard answer.raw.hasLeader else {
+        guard answer.hasLeader else {
             throw ToolError(.unreachable, "there is no leader, so the primary is not known", hint: "see kingbus-ctl status")
         }
         let servers = try answer.decoded()

@@ -101,7 +101,7 @@ package final class PrivateNode {
         let deadline = Deadline(after: Self.timeout, pollingEvery: Self.pollInterval)
         return try await AdminClient.with([endpoint], token: token, tool: "kingbus-ctl") { client async throws(ToolError) in
             while process?.exitCode == nil {
-                if (try? await client.get("/v1/segments"))?.hasLeader == true { return true }
+                if (try? await client.request(API.segments))?.hasLeader == true { return true }
                 guard await deadline.pause() else { throw failure("is not ready after \(Self.timeout)") }
             }
             return false
@@ -119,10 +119,10 @@ package final class PrivateNode {
         var result = error
         result.message = String(error.message.trimmingPrefix(endpoint + ": "))
         if error.apiCode != nil { result.hint = nil }
-        switch error.apiCode {
-        case "archive_unreadable": result.code = .damaged
-        case "gtid_purged": result.hint = "the archive begins after \(cluster.purged)"
-        case "gtid_unknown":
+        switch error.apiCode.flatMap(APIErrorCode.init(rawValue:)) {
+        case .archiveUnreadable?: result.code = .damaged
+        case .gtidPurged?: result.hint = "the archive begins after \(cluster.purged)"
+        case .gtidUnknown?:
             if let hole = cluster.hole { return ToolError(.damaged, "\(result.message) before a hole: \(hole)", apiCode: error.apiCode) }
             result.hint = "the archive ends with \(cluster.transactions)"
         default: break

@@ -33,8 +33,8 @@ package struct PitrJob: PlannedJob {
     ) async throws(ToolError) {
         let restored = try RestoredServer.read(in: mysql, locks: !dialogue.isDryRun)
         let client = source.client
-        let status: StatusAnswer = try await client.get("/v1/status").decoded()
-        let registered = status.hasServers ? try await client.get("/v1/servers").decoded(ServersAnswer.self).servers : []
+        let status: StatusAnswer = try await client.call(API.status)
+        let registered = status.hasServers ? try await client.call(API.servers).servers : []
         try restored.check(in: status, registered: registered, log: try status.set(status.executedGTIDSet))
         try restored.check(ServerSessions(of: mysql.connection))
         let events = try mysql.read(ScheduledEvents.init(of:))
@@ -102,7 +102,7 @@ package struct PitrJob: PlannedJob {
     private static func describe(_ gtids: GTIDSet, _ client: AdminClient) async -> [LocatedTransaction] {
         var found: [LocatedTransaction] = []
         for gtid in gtids.all.prefix(Self.maxShownSkips) {
-            if let transaction = try? await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction { found.append(transaction) }
+            if let transaction = try? await client.locate(.gtid(gtid)).decoded().transaction { found.append(transaction) }
         }
         return found
     }
@@ -150,7 +150,7 @@ package struct PitrJob: PlannedJob {
         do throws(ToolError) { return try await run.run(from: node) } catch {
             guard !StopSignals.areCaught, let failure = ApplierFailure(on: mysql.connection, plan.server.dialect), failure.maySkip,
                 let gtid = failure.gtid,
-                let found = try? await client.locate(.gtid(gtid)).decoded(LocateAnswer.self).transaction
+                let found = try? await client.locate(.gtid(gtid)).decoded().transaction
             else { throw error }
             var (error, skip) = (error, plan.skip)
             skip.insert(gtid)

@@ -17,9 +17,9 @@ extension RestoreRequest {
         guard let backup else {
             guard let client else { throw ToolError(.usage, "--forget cannot be used with --from") }
             guard try dialogue.allows("Removes the results of all drills, and ends their alerts", needsYes: false) else { return }
-            let answer = try await client.delete("/v1/drill")
-            try dialogue.print(result: try answer.decoded(DrillAnswer.self)) {
-                (answer.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten its drills.\n"
+            let answer = try await client.request(API.forgetDrills)
+            try dialogue.print(result: try answer.decoded()) {
+                (answer.raw.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten its drills.\n"
             }
             return
         }
@@ -43,14 +43,14 @@ extension RestoreRequest {
                 backupTime: backupTime, restoredGTIDSet: result.restoredGTIDSet,
                 seconds: result.seconds,
                 compared: result.comparedWith != nil, everySeconds: every)
-            answer = try await client?.put("/v1/drill", report).decoded(DrillAnswer.self)
+            answer = try await client?.call(API.recordDrill, report)
         } catch {
             guard !dialogue.isDryRun else { throw error }
             let reason = error.message.replacing("nothing was changed: ", with: "")
             do throws(ToolError) {
                 // Every reader of the status sees the record. MySQL's errors quote values of rows, and statements with password hashes.
                 let shown = reason.replacing(/(?s)\s'.*/, with: " …")
-                _ = try await client?.put("/v1/drill", DrillReport(failed: backup, reason: shown, everySeconds: every))
+                _ = try await client?.request(API.recordDrill, DrillReport(failed: backup, reason: shown, everySeconds: every))
             } catch {
                 dialogue.warn("the failed drill was not recorded: \(error)")
             }

@@ -141,8 +141,6 @@ package enum MemberChange {
         return member
     }
 
-    package static let notEmptyCode = "not_empty"
-
     private static func notCaughtUp(_ message: String, hint: String) -> AdminError {
         AdminError(.conflict, code: .notCaughtUp, message: message, hint: hint)
     }

@@ -1,8 +1,5 @@
 /// A change of the archive, with its body.
 package enum ArchiveRequest: Hashable, Sendable {
-    /// The code of the error with which the leader answers while it waits for the store. The same request then gets the result.
-    package static let workingCode: String = "archive_working"
-
     case set(ArchiveChange)
     case off
     case resume(ArchiveResumption)

@@ -42,9 +42,6 @@ package struct ServerLeaving: RequestParameters, CustomStringConvertible {
 
 /// What Kingbus changes at a server that it takes over or gives back.
 package struct HandoverAnswer: APIObject {
-    /// The code of the error after which a client sends the same request again.
-    package static let workingCode: String = "handover_working"
-
     /// What a warning about the preparation of a server is about.
     package enum WarningCode: String, Sendable {
         case fewVoters = "few_voters"

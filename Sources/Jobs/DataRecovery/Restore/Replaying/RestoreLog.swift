@@ -27,7 +27,7 @@ struct RestoreLog {
     init(_ source: LogSource, dialogue: Dialogue, login: () throws(ToolError) -> LogSource.Login) async throws(ToolError) {
         self.source = source
         self.dialogue = dialogue
-        status = try await source.client.get("/v1/status").decoded()
+        status = try await source.client.call(API.status)
         let login = try source.login(or: login)
         nodes = PitrNodes(ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: login.user, password: login.password)
         facts = try nodes.log()
@@ -51,7 +51,7 @@ struct RestoreLog {
     func cut(at target: LocateTarget, after: GTIDSet? = nil) async throws(ToolError) -> Cut {
         let answer: LocateAnswer
         do throws(ToolError) { answer = try await source.client.locate(target, after: after).decoded() } catch {
-            guard error.apiCode == "archive_unreadable" else { throw error }
+            guard error.has(.archiveUnreadable) else { throw error }
             let hint = "see kingbus-ctl archive verify; a newer backup needs less of the log"
             throw ToolError(.damaged, error.message, hint: source.isCluster ? hint : nil)
         }
