@@ -25,9 +25,9 @@ struct TableSearch {
         defer { TerminalLine.clear() }
         answer = first
         while true {
-            for change in (page.earlier ?? []).reversed() { changes.add(change, summary: change.summary) }
+            for change in (page.earlier ?? []).reversed() { changes.add(change, effect: change.listedEffect) }
             (answer.earlier, answer.searchedFrom) = (changes.found.reversed(), page.searchedFrom)
-            let hasAccident = changes.found.contains { $0.summary.hasPrefix("DROP") || $0.summary.hasPrefix("TRUNCATE") }
+            let hasAccident = changes.found.contains { $0.listedEffect == .removal }
             guard let oldest = page.searchedFrom, let gtid = try? GTID(parsing: oldest.gtid), !changes.isFull, !hasAccident,
                 changes.found.isEmpty || .now < deadline
             else { return }
@@ -45,7 +45,7 @@ struct TableSearch {
         var table = Table(LocatedTransaction.headings)
         for change in changes { table.add(change.cells) }
         var text = changes.isEmpty ? "No transaction was found that changes \(name).\n" : table.text + "\n"
-        if changes.count(where: { $0.summary.hasPrefix(TableChanges<Never>.rowsPrefix) }) == TableChanges<Never>.maxRowChanges {
+        if changes.count(where: { $0.listedEffect == .rows }) == TableChanges<Never>.maxRowChanges {
             text += "Only the last \(TableChanges<Never>.maxRowChanges) changes of rows are listed.\n"
         }
         if let oldest = answer.searchedFrom {

@@ -72,6 +72,8 @@ enum AdminSamples {
         gtid: "3e11fa47-71ca-11e1-9e33-c80aa9429562:24", time: "2026-11-21T08:00:00.250000Z", microseconds: 1_795_248_000_250_000,
         file: "binlog.000003", position: 4711, serverID: 1, summary: "DROP TABLE shop.orders")
     static let cut = {
+        var located = AdminSamples.located
+        located.effect = .removal
         var cut = LocateAnswer(
             transaction: located, previous: located, gtidSetBefore: "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-23", purgedGTIDSet: "")
         (cut.earlier, cut.later, cut.searchedFrom) = ([located], [located], located)

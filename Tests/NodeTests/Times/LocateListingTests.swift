@@ -97,6 +97,8 @@ import Testing
             "TRUNCATE shop.Coupons",
         ]
         #expect(answer.earlier?.map(\.summary) == expected + Array(repeating: "rows of shop.coupons", count: 5))
+        let effects: [LocatedTransaction.Effect] = (answer.earlier ?? []).prefix(6).compactMap(\.effect)
+        #expect(effects == [.removal, .statement, .removal, .statement, .removal, .rows])
         #expect(answer.earlier?.last?.gtid == answer.previous?.gtid && answer.searchedFrom == nil)
     }
 }

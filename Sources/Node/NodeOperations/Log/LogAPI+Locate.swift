@@ -75,12 +75,12 @@ extension LocateAnswer {
             earlier = try search.transactions(count, before: cut).map { try LocatedTransaction($0) }
             later = try search.transactions(count, after: cut).map { try LocatedTransaction($0) }
         case .table(let database, let table):
-            var changes = TableChanges<(FoundTransaction, String)>()
-            let oldest = try search.forEachChange(of: WantedTable(database: database, table: table), before: cut) { found, summary in
-                changes.add((found, summary), summary: summary)
+            var changes = TableChanges<(FoundTransaction, WantedTable.Change)>()
+            let oldest = try search.forEachChange(of: WantedTable(database: database, table: table), before: cut) { found, change in
+                changes.add((found, change), effect: change.effect)
                 return !changes.isFull
             }
-            earlier = try changes.found.reversed().map { try LocatedTransaction($0, summary: $1) }
+            earlier = try changes.found.reversed().map { try LocatedTransaction($0, change: $1) }
             searchedFrom = try oldest.map { try LocatedTransaction($0) }
         case nil: break
         }
@@ -88,12 +88,17 @@ extension LocateAnswer {
 }
 
 extension LocatedTransaction {
-    fileprivate init(_ found: FoundTransaction, summary: String? = nil) throws(LogError) {
+    fileprivate init(_ found: FoundTransaction, change: WantedTable.Change? = nil) throws(LogError) {
         let (seconds, rest) = found.time.quotientAndRemainder(dividingBy: 1_000_000)
-        let summary = if let summary { summary } else { try found.summary() }
+        let summary = if let change { change.summary } else { try found.summary() }
         self.init(
             gtid: "\(found.gtid)", time: "\(UnixTime.text(seconds).dropLast()).\(String(rest + 1_000_000).dropFirst())Z",
             microseconds: found.time, file: String(decoding: found.position.file, as: UTF8.self), position: found.position.offset,
             serverID: found.serverID, summary: summary)
+        effect = change?.effect
     }
+}
+
+extension WantedTable.Change {
+    fileprivate var effect: LocatedTransaction.Effect { keywords.map { LocatedTransaction.Effect(statement: $0) } ?? .rows }
 }

@@ -156,18 +156,18 @@ package struct CutSearch: Sendable {
     /// - Returns: the oldest transaction that was searched; nil if the search has reached the beginning of the log.
     /// - Throws: as ``cut(at:after:)``, if it has not searched any transaction.
     package func forEachChange(
-        of table: WantedTable, before cut: Cut, _ body: (FoundTransaction, String) -> Bool
+        of table: WantedTable, before cut: Cut, _ body: (FoundTransaction, WantedTable.Change) -> Bool
     ) throws -> FoundTransaction? {
         var oldest: FoundTransaction?
         do {
             let isComplete = try forEachMark(before: cut) { segment, mark in
-                let summaries = try segment.changes(of: table, inMark: mark)
-                var (first, changes): (FoundTransaction?, [(FoundTransaction, String)]) = (nil, [])
+                let byGTID = try segment.changes(of: table, inMark: mark)
+                var (first, changes): (FoundTransaction?, [(FoundTransaction, WantedTable.Change)]) = (nil, [])
                 try segment.forEachTransaction(ofMark: mark) { transaction in
                     guard transaction.gtid != cut.transaction?.gtid else { return false }
                     first = first ?? transaction
-                    if let summary = summaries[transaction.gtid] { changes.append((transaction, summary)) }
-                    return changes.count < summaries.count
+                    if let change = byGTID[transaction.gtid] { changes.append((transaction, change)) }
+                    return changes.count < byGTID.count
                 }
                 let last = changes.reversed().first { !body($0, $1) }
                 oldest = last?.0 ?? first ?? oldest

@@ -5,6 +5,14 @@ import MySQLClient
 
 /// A table whose changes are searched for. The case of ASCII letters does not count, because the upstream may ignore it.
 package struct WantedTable: Sendable {
+    /// What a transaction does to the table.
+    package struct Change: Sendable {
+        /// The first keywords of the statement, such as `DROP TABLE`; empty if they are unknown, and nil for rows.
+        package let keywords: String?
+        /// For people. It has no values.
+        package let summary: String
+    }
+
     /// The most names in a summary.
     private static let maxNames = 5
     /// The largest event that is decompressed.
@@ -31,7 +39,8 @@ package struct WantedTable: Sendable {
     /// Moves past the next event of an entry.
     ///
     /// - Returns: what the event does to the table, without values; nil if it does nothing.
-    fileprivate func change(in reader: inout SegmentReader, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(LogError) -> String?
+    fileprivate func change(in reader: inout SegmentReader, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(LogError)
+        -> WantedTable.Change?
     {
         var rest = Int(header.eventLength)
         defer { reader.consumePayload(rest) }
@@ -56,7 +65,7 @@ package struct WantedTable: Sendable {
             }
         } catch let error as LogError { throw error } catch {}
         // It may change the table.
-        return "rows of unknown tables"
+        return Change(keywords: nil, summary: "rows of unknown tables")
     }
 
     /// - Parameter offset: is set to where the compressed bytes begin in the event.
@@ -69,7 +78,7 @@ package struct WantedTable: Sendable {
     }
 
     /// - Parameter event: the whole event, or its beginning.
-    private func change(in event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) -> String? {
+    private func change(in event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) -> WantedTable.Change? {
         if header.type == .tableMap { return rows(in: event) }
         guard header.type == .query, let query = try? QueryEvent(decoding: event, checksum: checksum),
             let statement = TableStatement(query, isMariaDB: false)
@@ -80,18 +89,20 @@ package struct WantedTable: Sendable {
         guard all.contains(where: \.isWanted) else { return nil }
         let shown = all.count > Self.maxNames ? Array(all.filter(\.isWanted).prefix(Self.maxNames)) : all
         let names = shown.map(\.name) + (shown.count < all.count ? ["…"] : [])
-        return "\(StatementHead(query).kind ?? "a statement") \(names.joined(separator: ", "))"
+        let keywords = StatementHead(query).kind
+        return Change(keywords: keywords ?? "", summary: "\(keywords ?? "a statement") \(names.joined(separator: ", "))")
     }
 
     /// Reads only the names of a TABLE_MAP event, because nearly every transaction has one. Each has its length before it, and a zero after it.
-    private func rows(in event: RawSpan) -> String? {
+    private func rows(in event: RawSpan) -> WantedTable.Change? {
         event.withUnsafeBytes { bytes in
             let first = bytes.dropFirst(Self.namesOffset)
             let database = first.dropFirst().prefix(Int(first.first ?? 0))
             let second = first.dropFirst(database.count + 2)
             let table = second.dropFirst().prefix(Int(second.first ?? 0))
             guard isWanted(database: database), isWanted(table: table) else { return nil }
-            return "rows of \(String(decoding: database, as: UTF8.self)).\(String(decoding: table, as: UTF8.self))"
+            return Change(
+                keywords: nil, summary: "rows of \(String(decoding: database, as: UTF8.self)).\(String(decoding: table, as: UTF8.self))")
         }
     }
 }
@@ -100,11 +111,11 @@ extension IndexedSegment {
     /// The first thing that each transaction of a mark does to a table. Aborted beginnings count, too. Blocks while it reads.
     ///
     /// - Throws: ``LogError`` if the file cannot be read or is damaged.
-    func changes(of table: WantedTable, inMark number: Int) throws(LogError) -> [GTID: String] {
+    func changes(of table: WantedTable, inMark number: Int) throws(LogError) -> [GTID: WantedTable.Change] {
         let place = index.marks[number].place
         let last = min(index.end(ofMark: number).index - 1, visibleIndex)
         var reader = SegmentReader(segment: segment, at: place.offset, index: place.index)
-        var changes: [GTID: String] = [:]
+        var changes: [GTID: WantedTable.Change] = [:]
         /// The transaction that is being read, until it has changed the table.
         var open: GTID?
         while let entry = try reader.nextEntry(through: last) {

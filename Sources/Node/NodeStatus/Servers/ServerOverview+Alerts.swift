@@ -233,6 +233,7 @@ extension ServerOverview {
         // A person who lets it rejoin gives these up, whatever it was held for.
         let surplus = view.facts[name]?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
+        // A stored reason may name this command already, and the alert should not repeat it.
         var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
         if server.isHeldForOwnTransactions {
             steps.insert("See them with kingbus-ctl servers errant \(name).", at: 0)

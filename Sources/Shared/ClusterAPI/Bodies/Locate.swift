@@ -28,6 +28,24 @@ package struct LocateAnswer: APIObject {
 }
 
 package struct LocatedTransaction: APIObject {
+    /// What a transaction does to a table.
+    package struct Effect: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
+
+        /// - Parameter statement: begins with its first keyword, in capitals.
+        package init(statement: String) {
+            self.init(rawValue: (statement.hasPrefix("DROP") || statement.hasPrefix("TRUNCATE") ? Self.removal : Self.statement).rawValue)
+        }
+
+        package static let rows = Effect(rawValue: "rows")
+        /// DROP or TRUNCATE.
+        package static let removal = Effect(rawValue: "removal")
+        /// Any other statement.
+        package static let statement = Effect(rawValue: "statement")
+        package static let allCases = [rows, removal, statement]
+    }
+
     @Field("The transaction's GTID.")
     package var gtid: String
     @Field("Its commit time: RFC 3339, UTC, with microseconds.")
@@ -42,6 +60,11 @@ package struct LocatedTransaction: APIObject {
     package var serverID: UInt32
     @Field("The kinds of its first statements, and the first tables that it changes. It has no values.")
     package var summary: String
+    @Field("Only for the changes that \"table\" lists: what it does to that table. A removal is DROP or TRUNCATE.", .occasional)
+    package var effect: Effect?
+
+    /// The effect of a change that a search for a table has listed. The summary is the fallback for nodes before 0.7.0.
+    package var listedEffect: Effect { effect ?? (summary.hasPrefix("rows of ") ? .rows : Effect(statement: summary)) }
 
     package init() {}
 
@@ -85,8 +108,6 @@ package enum LocateListing: Hashable, Sendable {
 
 /// The last changes of a table. Statements are counted apart, because the rows that were written after a TRUNCATE would hide it.
 package struct TableChanges<Transaction> {
-    /// The summary of a change that is not a statement begins with this.
-    package static var rowsPrefix: String { "rows of " }
     private static var maxStatements: Int { 10 }
     package static var maxRowChanges: Int { 5 }
 
@@ -100,8 +121,8 @@ package struct TableChanges<Transaction> {
     package var isFull: Bool { statementCount == Self.maxStatements }
 
     /// Takes a change that is before all that it has, if there is room for its kind.
-    package mutating func add(_ transaction: Transaction, summary: String) {
-        let isStatement = !summary.hasPrefix(Self.rowsPrefix)
+    package mutating func add(_ transaction: Transaction, effect: LocatedTransaction.Effect) {
+        let isStatement = effect != .rows
         guard !isFull, isStatement || found.count - statementCount < Self.maxRowChanges else { return }
         found.append(transaction)
         if isStatement { statementCount += 1 }
