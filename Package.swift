@@ -262,7 +262,7 @@ let package = Package(
             ["CChecksums", "CZlib", "CZstd", "Common", "KingbusBinlog", "LogFormat", "MySQLWire", "TestSupport"],
             exclude: ["Corpus"]),
         // Raft, with tables and scenarios.
-        tests("RaftTests", ["Raft"], exclude: ["Tables"]),
+        tests("RaftTests", ["Raft", "TestSupport"], exclude: ["Tables"]),
         // The log, on a disk that crashes at every byte.
         tests("LogTests", ["Common", "LogFormat", "LogStore", "TestSupport"]),
         // The client, with a scripted server.

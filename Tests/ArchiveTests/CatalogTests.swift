@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import LogStore
+import TestSupport
 import Testing
 
 @testable import Archive
@@ -37,7 +38,7 @@ import Testing
         #expect(try ends(sample.recorded(2..<2, of: log)).isEmpty && start(sample.recorded(2..<2, of: log), having: 9) == nil)
     }
 
-    @Test(arguments: 0..<8, [false, true])
+    @Test(.enabled(if: runsAllTests), arguments: 0..<8, [false, true])
     func `a missing or damaged segment is never passed, and the others are found`(lost: Int, isDamaged: Bool) throws {
         let (sample, log) = (try SampleArchive(), try SampleHistory(segments: 8))
         sample.store[try sample.write(log)[lost].key] = isDamaged ? [1, 2, 3] : nil
@@ -86,7 +87,8 @@ import Testing
         }
     }
 
-    @Test func `a search among thousands of segments needs few requests`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a search among thousands of segments needs few requests`() throws {
         let (sample, log) = (try SampleArchive(), try SampleHistory(segments: 2100))
         let names = try sample.write(log)
         for catalog in [sample.catalog, try sample.recorded(0..<2100, of: log)] {

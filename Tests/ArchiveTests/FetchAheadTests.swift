@@ -20,7 +20,8 @@ import Testing
         names = try sample.write(log)
     }
 
-    @Test func `a file that reads ahead has the same bytes, and asks for the next file before its own end`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a file that reads ahead has the same bytes, and asks for the next file before its own end`() throws {
         let (first, second) = (try sample.archive.open(names[0]).file, try sample.archive.open(names[1]).file)
         first.readAhead()
         first.precede(second)
@@ -37,7 +38,8 @@ import Testing
         #expect(areEqual(try second.bytes(at: 100, count: 100), Array(log.files[1][100..<200])))
     }
 
-    @Test func `damage that the thread finds is reported at its place, and not before`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `damage that the thread finds is reported at its place, and not before`() throws {
         let file = try sample.archive.open(names[0]).file
         let frame = file.table.frames[5]
         sample.store.with { $0.objects[names[0].key]?.bytes[Int(frame.stored.lowerBound) + 100] ^= 1 }

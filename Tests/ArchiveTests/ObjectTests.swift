@@ -17,7 +17,9 @@ import Testing
         return log
     }
 
-    @Test(arguments: [false, true]) func `a segment comes back with its bytes, its end and its index`(isEncrypted: Bool) throws {
+    @Test(.enabled(if: runsAllTests), arguments: [false, true]) func `a segment comes back with its bytes, its end and its index`(
+        isEncrypted: Bool
+    ) throws {
         let (sample, log) = (try SampleArchive(isEncrypted: isEncrypted), try Self.large.get())
         let name = try sample.write(log)[0]
         #expect(name.seconds == SampleHistory.firstTime + 1...SampleHistory.firstTime + log.number && name.isEncrypted == isEncrypted)
@@ -42,7 +44,8 @@ import Testing
         #expect(reads.count == (isEncrypted ? 2 : 1) && reads.allSatisfy { $0.byteCount <= 2 * AgeCipher.sealedChunkBytes })
     }
 
-    @Test func `a reader that checks each entry before it reads it gets few bytes twice, and the file stays two ranges ahead`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a reader that checks each entry before it reads it gets few bytes twice, and the file stays two ranges ahead`() throws {
         let (sample, log) = (try SampleArchive(), try Self.large.get())
         var reader = SegmentReader(segment: try sample.archive.open(sample.write(log)[0]).segment)
         let reads = try sample.store.reads {
@@ -69,7 +72,8 @@ import Testing
         #expect(try names.map { try sample.archive.open($0).segment.abortedRunIndex } == [0, 3])
     }
 
-    @Test(arguments: [false, true]) func `every changed byte and every cut is noticed`(isEncrypted: Bool) throws {
+    @Test(.enabled(if: runsAllTests), arguments: [false, true]) func `every changed byte and every cut is noticed`(isEncrypted: Bool) throws
+    {
         let (sample, log) = (try SampleArchive(isEncrypted: isEncrypted), try SampleHistory(segments: 1))
         let name = try sample.write(log)[0]
         let (object, trailer) = (try #require(sample.store[name.key]), try sample.archive.trailer(of: name))
@@ -93,7 +97,9 @@ import Testing
         #expect(harmless <= (isEncrypted ? 0 : 8))
     }
 
-    @Test(arguments: [false, true]) func `frames or chunks that change places are noticed`(isEncrypted: Bool) throws {
+    @Test(.enabled(if: runsAllTests), arguments: [false, true]) func `frames or chunks that change places are noticed`(isEncrypted: Bool)
+        throws
+    {
         let (sample, log) = (try SampleArchive(isEncrypted: isEncrypted), try Self.large.get())
         let name = try sample.write(log)[0]
         let frames = try sample.archive.openFile(name).file.table.frames.suffix(2).map(\.stored)
@@ -139,7 +145,8 @@ import Testing
         #expect(sample.store.with { Array($0.objects.keys) } == [SampleArchive.id.fileKey])
     }
 
-    @Test func `an upload and a check end when they are told to`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `an upload and a check end when they are told to`() throws {
         let (sample, log) = (try SampleArchive(), try Self.large.get())
         let name = try sample.write(log)[0]
         #expect(failure { try sample.archive.check(name, against: log.contents(0)) { true } } == .cancelled)
@@ -154,7 +161,8 @@ import Testing
         #expect(sample.store[name.key] == nil)
     }
 
-    @Test func `errors of a file keep their cause, and a read can be repeated`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `errors of a file keep their cause, and a read can be repeated`() throws {
         let (sample, log) = (try SampleArchive(isEncrypted: true), try Self.large.get())
         let name = try sample.write(log)[0]
         let file = try sample.archive.openFile(name).file
@@ -184,7 +192,7 @@ import Testing
         #expect(trailer.contents.end == log.starts[1] && trailer.index == nil)
     }
 
-    @Test(.enabled(if: hasStockTools, "needs age and zstd"))
+    @Test(.enabled(if: runsAllTests), .enabled(if: hasStockTools, "needs age and zstd"))
     func `stock tools read a segment and pieces in a folder`() throws {
         let (folder, log) = (try TemporaryFolder(), try Self.large.get())
         try shell("age-keygen -o key; mkdir archive", in: folder)

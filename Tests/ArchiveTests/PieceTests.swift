@@ -1,5 +1,6 @@
 import LogFormat
 import LogStore
+import TestSupport
 import Testing
 
 @testable import Archive
@@ -86,7 +87,8 @@ import Testing
         #expect(end.tails.isEmpty && end.hole != nil)
     }
 
-    @Test func `if a piece vanishes inside a header, the closed segment of another node continues it`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `if a piece vanishes inside a header, the closed segment of another node continues it`() throws {
         // Without care, the first frame would end inside the durable mark of the second transaction.
         func log(hasMarks: Bool) throws -> SampleHistory {
             var log = try SampleHistory(hasMarks: hasMarks)
@@ -110,7 +112,8 @@ import Testing
         #expect(!areEqual(bytes, one.files[0]))
     }
 
-    @Test func `a piece that is written again is read on, and one that is lost is an error`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a piece that is written again is read on, and one that is lost is an error`() throws {
         let (sample, one) = (try SampleArchive(), try log(rowBytes: 400_000))
         try sample.write(one)
         let piece = try sample.writePiece(one, from: 0)

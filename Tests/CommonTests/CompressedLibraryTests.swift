@@ -46,7 +46,7 @@ import Testing
         expectSame([try compressed(Corpus.path(name), format)], as: [Corpus.path(name)])
     }
 
-    @Test(arguments: [LibraryTests.mysql, LibraryTests.mariaDB], [1, 2, 3])
+    @Test(.enabled(if: runsAllTests), arguments: [LibraryTests.mysql, LibraryTests.mariaDB], [1, 2, 3])
     func `transactions continue in later files, of which some are compressed`(name: String, distance: Int) throws {
         let files = try folder.relayLogs(of: Corpus.bytes(name))
         let mixed = try files.enumerated().map { $0 % distance == 0 ? try compressed($1, Self.formats[$0 / distance % 2]) : $1 }
@@ -58,7 +58,7 @@ import Testing
         expectSame(try Corpus.relayLogs(name).map { try compressed($0, format) }, as: Corpus.relayLogs(name))
     }
 
-    @Test(arguments: formats)
+    @Test(.enabled(if: runsAllTests), arguments: formats)
     func `a binlog that was cut off before it was compressed is incomplete`(format: CompressionFormat) throws {
         let (bytes, next) = (try Corpus.bytes(LibraryTests.mysql), Corpus.path(LibraryTests.mariaDB))
         for place in stride(from: 10, to: bytes.count, by: 97) {
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test(arguments: formats)
+    @Test(.enabled(if: runsAllTests), arguments: formats)
     func `a compressed file that is cut off or damaged gives its first rows, and an error`(format: CompressionFormat) throws {
         let plain = Self.xaBinlog(groups: (0..<20).map { $0..<$0 + 1 }, valueBytes: 30_000)
         let whole = LibraryTests.read([try folder.write(plain)]).changes
@@ -83,7 +83,7 @@ import Testing
     }
 
     /// The file has 100 MB. If it were decompressed again for each commit, that would be 250 GB.
-    @Test(.timeLimit(.minutes(2)), arguments: formats)
+    @Test(.enabled(if: runsAllTests), .timeLimit(.minutes(2)), arguments: formats)
     func `many XA transactions are committed in another order than they were prepared`(format: CompressionFormat) throws {
         let groups = [0..<4000, 4000..<5000]
         let reader = RowChangeReader(paths: [

@@ -43,7 +43,9 @@ import Testing
         #expect(isOrdered && isSeparated, comment)
     }
 
-    @Test("union, difference, intersection, subset and membership agree with a naive model", arguments: [12, 40, 200])
+    @Test(
+        "union, difference, intersection, subset and membership agree with a naive model", .enabled(if: runsAllTests),
+        arguments: [12, 40, 200])
     func algebra(maxNumber: Int) throws {
         var random = SeededGenerator(seed: UInt64(maxNumber))
         for round in 0..<150 {

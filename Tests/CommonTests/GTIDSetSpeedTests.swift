@@ -1,5 +1,6 @@
 import Common
 import Foundation
+import TestSupport
 import Testing
 
 /// Eight times the size may take at most `maxGrowth` times the processor's time: linear work takes 8, sorting 10, quadratic work 64.
@@ -57,7 +58,7 @@ import Testing
         }
     }
 
-    @Test("reading a set whose ranges count backwards does not take quadratic time")
+    @Test("reading a set whose ranges count backwards does not take quadratic time", .enabled(if: runsAllTests))
     func parseReversed() throws {
         try Self.expectNearlyLinear { count throws in
             var text = TestUUID.one
@@ -77,7 +78,7 @@ import Testing
         }
     }
 
-    @Test("decoding a source that is repeated for every range, backwards, does not take quadratic time")
+    @Test("decoding a source that is repeated for every range, backwards, does not take quadratic time", .enabled(if: runsAllTests))
     func decodeReversed() throws {
         try Self.expectNearlyLinear { count throws in
             var bytes: [UInt8] = []

@@ -109,7 +109,7 @@ func orders(in path: String) throws -> [String] {
         }
     }
 
-    @Test(arguments: [mysql, mariaDB])
+    @Test(.enabled(if: runsAllTests), arguments: [mysql, mariaDB])
     func `transactions continue in later files`(name: String) throws {
         let folder = try TemporaryFolder()
         let files = try folder.relayLogs(of: Corpus.bytes(name))

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 @testable import kingbus_ctl
@@ -66,7 +67,7 @@ private final class ScriptedNode: Sendable {
 }
 
 @Suite struct AddressTests {
-    @Test(arguments: [ScriptedNode.Behaviour.refuses, .isSilent, .isOff])
+    @Test(.enabled(if: runsAllTests), arguments: [ScriptedNode.Behaviour.refuses, .isSilent, .isOff])
     fileprivate func `dead addresses do not delay a command`(_ behaviour: ScriptedNode.Behaviour) async throws {
         let nodes = try [ScriptedNode(behaviour), ScriptedNode(behaviour), ScriptedNode(.answers)]
         var times: [Duration] = []

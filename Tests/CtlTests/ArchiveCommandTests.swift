@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import ObjectStore
+import TestSupport
 import Testing
 
 @testable import ClusterSetup
@@ -82,10 +83,12 @@ import Testing
         #expect((warning?.contains("stops when it expires") ?? false) == (token != nil))
     }
 
-    @Test(arguments: [
-        ["set", "--when-full", "drop"], ["set", "--interval", "soon"], ["set", "/mnt/archive"], ["set", "s3://key:secret@logs/shop"],
-        ["set", "--credentials-file", "f", "--no-credentials"], ["purge"], ["purge", "--keep-age", "1d", "--keep-bytes", "1GiB"],
-    ])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: [
+            ["set", "--when-full", "drop"], ["set", "--interval", "soon"], ["set", "/mnt/archive"], ["set", "s3://key:secret@logs/shop"],
+            ["set", "--credentials-file", "f", "--no-credentials"], ["purge"], ["purge", "--keep-age", "1d", "--keep-bytes", "1GiB"],
+        ])
     func `wrong arguments are refused`(arguments: [String]) {
         #expect(throws: (any Error).self) { try ArchiveCommand.parseAsRoot(arguments) }
     }

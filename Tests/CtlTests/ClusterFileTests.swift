@@ -36,7 +36,7 @@ import Testing
         return nil
     }
 
-    @Test(arguments: ["plain", "crlf", "bom", "utf16", "marker", "indented"])
+    @Test(.enabled(if: runsAllTests), arguments: ["plain", "crlf", "bom", "utf16", "marker", "indented"])
     func `the file is read as people save it`(variant: String) throws {
         let text =
             switch variant {
@@ -80,7 +80,8 @@ import Testing
         #expect(found.hasPrefix("f, \(wanted)") && !found.contains("hidden"), "\(found)")
     }
 
-    @Test func `no beginning of a file causes a crash`() {
+    @Test(.enabled(if: runsAllTests))
+    func `no beginning of a file causes a crash`() {
         #expect(Self.text.indices.count { problem(String(Self.text[..<$0])) != nil } > 100)
     }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import TestSupport
 import Testing
 
 @testable import Archive
@@ -46,10 +47,12 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
         #expect(port.host == "127.0.0.1" && port.port > 0)
     }
 
-    @Test(arguments: [
-        "locate", "locate --table coupons", "locate --around 0", "locate --table a.b --around 1", "locate --table a.b --key-file k",
-        "locate --table a.b --from /mnt/archive", "locate --time 14:05 --time-zone BST", "locate --table a.b --time-zone UTC",
-    ])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: [
+            "locate", "locate --table coupons", "locate --around 0", "locate --table a.b --around 1", "locate --table a.b --key-file k",
+            "locate --table a.b --from /mnt/archive", "locate --time 14:05 --time-zone BST", "locate --table a.b --time-zone UTC",
+        ])
     func `wrong options of locate are refused`(line: String) {
         #expect(throws: (any Error).self) { try TypedCommand(line.split(separator: " ").map(String.init)).parsed() }
     }

@@ -141,7 +141,8 @@ import Testing
         #expect(try server.current == Array(server.binlog.prefix(server.sizes[3])))
     }
 
-    @Test func `a file that is cut off or changed anywhere is read without a trap`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a file that is cut off or changed anywhere is read without a trap`() throws {
         let server = try Server()
         for count in 0..<server.binlog.count {
             let path = try server.folder.write(Array(server.binlog.prefix(count)), "part")

@@ -147,7 +147,7 @@ import ToolArguments
     }
 
     @Test(
-        "a refused command line names what to type",
+        "a refused command line names what to type", .enabled(if: runsAllTests),
         arguments: [
             ("--repair mysql://a:secret@db1 --table shop.items", "--table shop.items --since -15m"),
             ("--apply mysql://a@db1 --since -10m f", "Z; or use --repair"), ("--apply mysql://a@db1 --part-rows 5 f", "only for --repair"),

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TestSupport
 import Testing
 
 @testable import Undo
@@ -8,7 +9,7 @@ import Testing
 @Suite struct CommandTests {
     private func isTaken(_ arguments: [String]) -> Bool { (try? Flashback.parse(arguments)) != nil }
 
-    @Test("--apply needs options that select the same changes when the command continues")
+    @Test("--apply needs options that select the same changes when the command continues", .enabled(if: runsAllTests))
     func relativeTimes() {
         let apply = ["--apply", "mysql://admin@db1", "binlog.000012"]
         #expect(isTaken(apply + ["--since", "2026-11-21T08:00:00Z"]))
@@ -33,7 +34,7 @@ import Testing
         ("--apply URL --rewind --disable-log-bin --while-session 7", .rewind(.selectedTransactions)),
     ]
 
-    @Test("each mode takes --dry-run and --yes", arguments: modes)
+    @Test("each mode takes --dry-run and --yes", .enabled(if: runsAllTests), arguments: modes)
     func mode(options: String, expected: UndoMode) throws {
         let line = options.replacing("URL", with: "mysql://admin@db1") + " --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:5 binlog.000012"
         for extra in [[], ["--dry-run"], ["--yes"]] {
@@ -42,7 +43,7 @@ import Testing
         }
     }
 
-    @Test("options that cannot be combined are refused")
+    @Test("options that cannot be combined are refused", .enabled(if: runsAllTests))
     func contradictions() {
         #expect(!isTaken([]))
         #expect(!isTaken(["--check", "-o", "undo.sql", "binlog.000012"]))

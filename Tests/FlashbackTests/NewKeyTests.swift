@@ -60,7 +60,7 @@ import Testing
         #expect(try blockers(Self.script(key: [1]), child).map { $0.contains("`shop`.`c` refers to `id` of `shop`.`a`") } == [true])
     }
 
-    @Test("it is only for sql and for deleted rows")
+    @Test("it is only for sql and for deleted rows", .enabled(if: runsAllTests))
     func arguments() {
         func isTaken(_ arguments: String...) -> Bool { (try? Flashback.parse(["--no-primary-key"] + arguments + ["binlog.000012"])) != nil }
         #expect(isTaken("--type", "delete"))

@@ -258,7 +258,7 @@ import Testing
             ])
     }
 
-    @Test("a definition that is too long to be read does not end the reading: it is an obstacle, or skipped")
+    @Test("a definition that is too long to be read does not end the reading: it is an obstacle, or skipped", .enabled(if: runsAllTests))
     func longDefinition() throws {
         var script = BinlogScript()
         script.gtid()

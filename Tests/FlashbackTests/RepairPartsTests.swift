@@ -67,7 +67,8 @@ import Testing
         #expect(waiting == ["3", "2"])
     }
 
-    @Test func `a repair that loses its connection after any statement can be repeated`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a repair that loses its connection after any statement can be repeated`() throws {
         try repair { $0.partRows = 2 }
         for count in 0..<server.statements.count {
             server.values = TableServer.wrong

@@ -26,7 +26,9 @@ import Testing
         #expect(try RowChanges.read(folder.path("redo")).transactions == original)
     }
 
-    @Test("the result does not depend on the size of blocks, or on whether payloads are in memory", arguments: Corpus.files)
+    @Test(
+        "the result does not depend on the size of blocks, or on whether payloads are in memory", .enabled(if: runsAllTests),
+        arguments: Corpus.files)
     func blocks(file: Corpus.File) throws {
         let folder = try TemporaryFolder()
         try Self.undo(file, in: folder, to: "whole")

@@ -149,7 +149,7 @@ import Testing
         #expect(try Self.floatConditions(values, isKey: false, definition: "n tinyint, x float(8,2)") == known)
     }
 
-    @Test("a long event of many rows is reversed too")
+    @Test("a long event of many rows is reversed too", .enabled(if: runsAllTests))
     func longEvent() throws {
         var script = BinlogScript()
         script.begin()

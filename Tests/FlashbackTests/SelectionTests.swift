@@ -77,7 +77,7 @@ import Testing
     @Test("an empty --gtid is wrong usage")
     func emptyGTIDs() { #expect((try? Flashback.parse(["--gtid", "", "binlog.000012"])) == nil) }
 
-    @Test("binlog output divides a large statement inside of its transaction, and has the time of the undoing")
+    @Test("binlog output divides a large statement inside of its transaction, and has the time of the undoing", .enabled(if: runsAllTests))
     func largeStatement() throws {
         var script = BinlogScript()
         script.begin()

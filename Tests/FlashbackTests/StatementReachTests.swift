@@ -60,7 +60,7 @@ import Testing
     }
 
     @Test(
-        "the text of a statement decides whether it is left out",
+        "the text of a statement decides whether it is left out", .enabled(if: runsAllTests),
         arguments: [
             ("UPDATE mysql.beat SET at = NOW(6) WHERE id IN (1, 2)", "a", true),
             ("REPLACE INTO mysql.`beat` (`id`) VALUES ('f(1)')", "a", true),

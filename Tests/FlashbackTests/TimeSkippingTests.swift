@@ -35,7 +35,7 @@ import Testing
         return result
     }
 
-    @Test(arguments: [UInt64(1), 2, 3])
+    @Test(.enabled(if: runsAllTests), arguments: [UInt64(1), 2, 3])
     func `no index changes the verdict or the output`(seed: UInt64) throws {
         let log = try UnorderedLog(seed: seed)
         let times = log.times(5) + [log.transactions[log.transactions.count - 3].time]

@@ -164,7 +164,7 @@ import Testing
         return try inspect(["/dev/fd/\(ends[0])"], schema: schema, readAt: time, format: format)
     }
 
-    @Test("a statement that is too long to be read does not end the reading")
+    @Test("a statement that is too long to be read does not end the reading", .enabled(if: runsAllTests))
     func longStatement() throws {
         var file = ScriptedFile()
         Self.insert(into: &file, table: 7)

@@ -99,7 +99,7 @@ import Testing
 
     // MARK: - Damage
 
-    @Test("a flipped bit anywhere ends a check with its place, and everything before it is printed")
+    @Test("a flipped bit anywhere ends a check with its place, and everything before it is printed", .enabled(if: runsAllTests))
     func flippedBits() throws {
         let bytes = try Corpus.bytes("mysql-9.7.4-shapes.000002")
         let all = try Inspected([Corpus.path("mysql-9.7.4-shapes.000002")])
@@ -121,7 +121,9 @@ import Testing
         }
     }
 
-    @Test("if a file was cut anywhere, its complete events are printed, and the place of its end", arguments: [false, true])
+    @Test(
+        "if a file was cut anywhere, its complete events are printed, and the place of its end", .enabled(if: runsAllTests),
+        arguments: [false, true])
     func truncated(verify: Bool) throws {
         let bytes = try Corpus.bytes("mysql-9.7.4-shapes.000002")
         let all = try Inspected([Corpus.path("mysql-9.7.4-shapes.000002")])
@@ -151,7 +153,7 @@ import Testing
         }
     }
 
-    @Test("any bytes lead to a result, and never to a crash")
+    @Test("any bytes lead to a result, and never to a crash", .enabled(if: runsAllTests))
     func mutations() throws {
         var random = SeededGenerator(seed: 1)
         let folder = try TemporaryFolder()
@@ -216,7 +218,9 @@ import Testing
         #expect(maria.error == nil && !maria.rows.isEmpty)
     }
 
-    @Test("several threads print the same as one thread, in the same order", arguments: PrintOptions.Format.allCases)
+    @Test(
+        "several threads print the same as one thread, in the same order", .enabled(if: runsAllTests),
+        arguments: PrintOptions.Format.allCases)
     func threads(format: PrintOptions.Format) throws {
         // SQL needs the names of columns.
         let files = Array(repeating: Corpus.path(format == .sql ? "rows-mysql-9.7.4-full.000001" : Self.shapes), count: 60)
@@ -302,7 +306,9 @@ import Testing
         #expect(bars.map { $0.filter { $0 == "█" }.count } == [2, 8, 8], "\(bars)")
     }
 
-    @Test("a transaction that is printed in pieces has one comment line, with and without a filter", arguments: [1, 3])
+    @Test(
+        "a transaction that is printed in pieces has one comment line, with and without a filter", .enabled(if: runsAllTests),
+        arguments: [1, 3])
     func introductions(threadCount: Int) throws {
         let bytes = try Corpus.bytes("rows-mysql-9.7.4-full.000001")
         var offset = 4
@@ -369,7 +375,7 @@ import Testing
         #expect(try input.skip(15) == 5)
     }
 
-    @Test("rows are printed however many tables were mapped before")
+    @Test("rows are printed however many tables were mapped before", .enabled(if: runsAllTests))
     func manyTables() throws {
         let bytes = try Corpus.bytes("rows-mysql-9.7.4-full.000001")
         var offset = 4

@@ -1,5 +1,6 @@
 import ArgumentParser
 import BinlogInput
+import TestSupport
 import Testing
 import ToolArguments
 
@@ -16,7 +17,7 @@ import ToolArguments
     }
 
     @Test(
-        "a mistake is never taken for a request for help",
+        "a mistake is never taken for a request for help", .enabled(if: runsAllTests),
         arguments: [
             ["--since", "-1h30", "binlog.000001"], ["--since", "-1h", "--type", "nothing", "binlog.000001"], ["-dshop", "binlog.000001"],
             ["-schema", "shop.sql", "binlog.000001"], ["--limit", "-1h", "binlog.000001"], ["--verify", "-hx", "binlog.000001"],

@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test("if a file was cut at any place, its complete events are printed", arguments: names, formats)
+    @Test("if a file was cut at any place, its complete events are printed", .enabled(if: runsAllTests), arguments: names, formats)
     func cut(name: String, format: PrintOptions.Format) throws {
         var original = try Original(name, format)
         for (round, length) in Swift.stride(from: 0, to: original.bytes.count, by: Self.stride).enumerated() {
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test("if a byte was changed at any place, everything before it is printed", arguments: names, formats)
+    @Test("if a byte was changed at any place, everything before it is printed", .enabled(if: runsAllTests), arguments: names, formats)
     func changed(name: String, format: PrintOptions.Format) throws {
         var original = try Original(name, format)
         for (round, position) in Swift.stride(from: 0, to: original.bytes.count, by: Self.stride).enumerated() {

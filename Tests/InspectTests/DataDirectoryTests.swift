@@ -72,7 +72,7 @@ import Testing
         #expect(bounds.visible == 9 && bounds.omission == nil)
     }
 
-    @Test("binlog-inspect waits for the mark for three seconds after a node's last write")
+    @Test("binlog-inspect waits for the mark for three seconds after a node's last write", .enabled(if: runsAllTests))
     func waiting() throws {
         let directory = try SampleDirectory()
         try directory.write()

@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test(
-        "a text that is not a rule is refused",
+        "a text that is not a rule is refused", .enabled(if: runsAllTests),
         arguments: [
             ["shop"], ["shop->"], ["->copy"], [""], ["a->b->c"], ["a->`b"], ["a->b", "a->c"], ["a->" + String(repeating: "x", count: 193)],
         ])

@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test(
-        "a statement is left out if all its changes are",
+        "a statement is left out if all its changes are", .enabled(if: runsAllTests),
         arguments: [
             "ALTER TABLE audit ADD v INT", "TRUNCATE audit", "TRUNCATE TABLE `shop`.`audit`", "DROP TABLE IF EXISTS `audit`,logs.x /* x */",
             "CREATE TABLE IF NOT EXISTS audit (id INT)", "CREATE UNIQUE INDEX i ON audit (id)", "RENAME TABLE audit TO logs.audit",

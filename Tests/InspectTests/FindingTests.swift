@@ -58,7 +58,7 @@ import Testing
         withExtendedLifetime(folder) {}
     }
 
-    @Test("a transaction of several work units has one line")
+    @Test("a transaction of several work units has one line", .enabled(if: runsAllTests))
     func large() throws {
         var file = ScriptedFile(serverVersion: "11.8.2-MariaDB")
         Self.update(&file, 1, thread: 8, events: 400, Array(repeating: [0, 1, 2, 0, 0, 2], count: 1000))

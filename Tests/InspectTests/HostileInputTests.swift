@@ -9,7 +9,8 @@ import Testing
 /// Inputs that servers never write, or very rarely.
 @Suite struct HostileInputTests {
     @Test(
-        "a transaction that is printed in several work units has one comment line, however long its table's names are", arguments: [1, 4])
+        "a transaction that is printed in several work units has one comment line, however long its table's names are",
+        .enabled(if: runsAllTests), arguments: [1, 4])
     func longTransaction(threadCount: Int) throws {
         // The TABLE_MAP has more than 64 KiB.
         let columns = (0..<1200).map { "column_\($0)_" + String(repeating: "x", count: 50) }
@@ -25,7 +26,7 @@ import Testing
         #expect(shown.comments.filter { $0.hasPrefix("# transaction") } == ["# transaction 0-1-5"])
     }
 
-    @Test("the memory for an open transaction does not grow with its statements")
+    @Test("the memory for an open transaction does not grow with its statements", .enabled(if: runsAllTests))
     func contextSize() throws {
         var file = ScriptedFile()
         file.query("BEGIN")
@@ -98,7 +99,7 @@ import Testing
         #expect(shown.lines.contains("last GTIDs      0-1-29"))
     }
 
-    @Test("if the output is not read, the input is not read much further")
+    @Test("if the output is not read, the input is not read much further", .enabled(if: runsAllTests))
     func slowReader() throws {
         var ends: [Int32] = [0, 0]
         // Processes that other tests start must not inherit it: they would keep it open, and the end would never come.

@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(
-        "the time to parse a condition grows with its length",
+        "the time to parse a condition grows with its length", .enabled(if: runsAllTests),
         arguments: [
             Condition(part: "c=#fff", joint: " OR "), Condition(part: "c=/*x", joint: " AND "),
             Condition(part: "c LIKE '%a'", joint: " or "),

@@ -44,7 +44,9 @@ import Testing
         }
     }
 
-    @Test("transactions that are read at once are printed like those that are read event by event", arguments: Corpus.files.map(\.name))
+    @Test(
+        "transactions that are read at once are printed like those that are read event by event", .enabled(if: runsAllTests),
+        arguments: Corpus.files.map(\.name))
     func wholes(name: String) throws {
         for format in PrintOptions.Format.allCases {
             let whole = try inspect([Corpus.path(name)], format)

@@ -31,7 +31,9 @@ import Testing
         return (lines.contains { $0.contains(statement) }, rows.sightings.notes(on: rows))
     }
 
-    @Test(arguments: removals + renames, [["--table", "shop.coupons"], ["--database", "shop"], ["-d", "shop", "--table", "coupons"]])
+    @Test(
+        .enabled(if: runsAllTests), arguments: removals + renames,
+        [["--table", "shop.coupons"], ["--database", "shop"], ["-d", "shop", "--table", "coupons"]])
     func `the statement is shown`(statement: String, filter: [String]) throws {
         for (format, type) in [(PrintOptions.Format.text, []), (.json, []), (.transactions, ["--type", "ddl"])] {
             let (isShown, notes) = try Self.inspect(statement, filter + type, format)
@@ -40,7 +42,7 @@ import Testing
         }
     }
 
-    @Test(arguments: removals)
+    @Test(.enabled(if: runsAllTests), arguments: removals)
     func `a note names the statement if the output leaves it out`(statement: String) throws {
         let table = ["--table", "shop.coupons"]
         for (filter, format) in [(table, PrintOptions.Format.sql), (["--database", "shop"], .sql), (table + ["--where", "id=1"], .text)] {

@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(
-        "a long statement is printed with all of its rows, and one that is too long with none",
+        "a long statement is printed with all of its rows, and one that is too long with none", .enabled(if: runsAllTests),
         arguments: [1, 4])
     func statements(threads: Int) throws {
         var file = ScriptedFile()

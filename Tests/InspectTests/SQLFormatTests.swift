@@ -95,7 +95,9 @@ import Testing
         #expect(shown.lines.last?.hasPrefix("SET @@SESSION.") == true)
     }
 
-    @Test("a transaction that is printed in several work units is begun and committed once", arguments: [1, 4], [false, true])
+    @Test(
+        "a transaction that is printed in several work units is begun and committed once", .enabled(if: runsAllTests), arguments: [1, 4],
+        [false, true])
     func longTransaction(threads: Int, isFiltered: Bool) throws {
         var file = ScriptedFile()
         file.group(5)
@@ -110,7 +112,7 @@ import Testing
         for line in ["# transaction 0-1-5", "BEGIN;", "COMMIT;"] { #expect(shown.lines.count { $0 == line } == 1, "\(line)") }
     }
 
-    @Test("the settings of a statement are before it, in whatever work unit it begins", arguments: [1, 4])
+    @Test("the settings of a statement are before it, in whatever work unit it begins", .enabled(if: runsAllTests), arguments: [1, 4])
     func variables(threads: Int) throws {
         var file = ScriptedFile()
         file.query("BEGIN")
@@ -193,7 +195,7 @@ import Testing
     }
 
     @Test(
-        "Mutation: damaged bytes end with an error or with other SQL, never with a trap",
+        "Mutation: damaged bytes end with an error or with other SQL, never with a trap", .enabled(if: runsAllTests),
         arguments: [full, "mysql-9.7.4-shapes.000001", "mysql-9.7.4-statements.000001", "mariadb-10.11.19-shapes.000001"])
     func mutation(name: String) throws {
         let bytes = try Corpus.bytes(name)

@@ -26,7 +26,8 @@ import Testing
         } catch { return false }
     }
 
-    @Test("the node and --verify find every flipped byte of a log", arguments: [ChecksumAlgorithm.crc32, .none])
+    @Test(
+        "the node and --verify find every flipped byte of a log", .enabled(if: runsAllTests), arguments: [ChecksumAlgorithm.crc32, .none])
     func flippedBytes(checksum: ChecksumAlgorithm) throws {
         let directory = try SampleDirectory(checksum: checksum)
         try directory.write(commit: 9)

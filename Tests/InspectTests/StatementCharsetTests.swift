@@ -68,7 +68,7 @@ import Testing
         #expect(try inspect(file, .json, statementCharset: .latin1).lines[0].contains(#""query":"INSERT INTO t VALUES ('Müller')""#))
     }
 
-    @Test("the character set is known in every part of a long transaction")
+    @Test("the character set is known in every part of a long transaction", .enabled(if: runsAllTests))
     func longTransaction() throws {
         var file = ScriptedFile()
         file.query(Array("BEGIN".utf8), client: Self.latin1)

@@ -32,7 +32,7 @@ import Testing
         return filters + [ofServer]
     }
 
-    @Test(arguments: [(UInt64(1), PrintOptions.Format.text), (2, .json), (3, .summary)])
+    @Test(.enabled(if: runsAllTests), arguments: [(UInt64(1), PrintOptions.Format.text), (2, .json), (3, .summary)])
     func `no index changes what is printed`(seed: UInt64, format: PrintOptions.Format) throws {
         let log = try UnorderedLog(seed: seed)
         let filters = try filters(log)

@@ -6,7 +6,7 @@ import Testing
 
 /// Random writes, a crash at a random operation, and the log that recovery must then find.
 @Suite struct CrashTests {
-    @Test("everything acknowledged is there after any crash, byte by byte", arguments: 0..<400)
+    @Test("everything acknowledged is there after any crash, byte by byte", .enabled(if: runsAllTests), arguments: 0..<400)
     func crashes(seed: Int) throws {
         var random = SeededGenerator(seed: UInt64(seed))
         let fileSystem = SimulatedFileSystem(seed: UInt64(seed) &* 31, shortTransfers: seed % 3 == 0)

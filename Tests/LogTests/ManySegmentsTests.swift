@@ -2,6 +2,7 @@ import Common
 import Foundation
 import LogFormat
 import LogStore
+import TestSupport
 import Testing
 
 @Suite struct ManySegmentsTests {
@@ -66,7 +67,7 @@ import Testing
         return try #require(Int(read.dropFirst("rchar: ".count)))
     }
 
-    @Test("a start reads the beginnings of 800 segments of 64 MiB, and no more")
+    @Test("a start reads the beginnings of 800 segments of 64 MiB, and no more", .enabled(if: runsAllTests))
     func start() throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "kingbus-log-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: directory) }

@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test("a flipped bit above the durable mark cuts off from its entry on")
+    @Test("a flipped bit above the durable mark cuts off from its entry on", .enabled(if: runsAllTests))
     func flipAboveTheMark() throws {
         let sample = sample(5, rowBytes: 20)
         let original = try killedLog(marked: Array(sample.entries[..<3]), unmarked: Array(sample.entries[3...]))

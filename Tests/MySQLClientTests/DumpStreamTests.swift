@@ -1,6 +1,7 @@
 import Common
 import Foundation
 import MySQLWire
+import TestSupport
 import Testing
 
 @testable import MySQLClient
@@ -108,7 +109,8 @@ import Testing
         #expect(try stream.nextFile() == nil)
     }
 
-    @Test func `an event larger than a packet comes whole, and no more of it than is asked for is held`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `an event larger than a packet comes whole, and no more of it than is asked for is held`() throws {
         let body = 70 << 20
         let written = Record(0)
         let server = FakeServer { session in
@@ -234,7 +236,8 @@ import Testing
         #expect(Self.code { _ = try Self.files(of: stream, pieceBytes: 1000) } == .closed)
     }
 
-    @Test func `a server without heartbeats is given up, and one with them is waited for`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a server without heartbeats is given up, and one with them is waited for`() throws {
         let server = FakeServer { session in
             try session.logIn()
             _ = try session.awaitDump()

@@ -1,6 +1,7 @@
 import Common
 import Foundation
 import MySQLWire
+import TestSupport
 import Testing
 
 @testable import MySQLClient
@@ -26,7 +27,9 @@ import Testing
         return (bytes, files)
     }
 
-    @Test(arguments: [true, false]) func `wherever a connection is lost, nothing comes twice or is left out`(hasGTIDs: Bool) throws {
+    @Test(.enabled(if: runsAllTests), arguments: [true, false]) func `wherever a connection is lost, nothing comes twice or is left out`(
+        hasGTIDs: Bool
+    ) throws {
         let name = "mysql-9.7.4-shapes.000001"
         let size = try FakeSource(name, hasGTIDs: hasGTIDs, cuts: []).bytes.count
         // Three losses in each run, so that each position is tested from before, from inside and from after it.

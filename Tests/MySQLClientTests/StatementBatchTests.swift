@@ -1,4 +1,5 @@
 import MySQLWire
+import TestSupport
 import Testing
 
 @testable import MySQLClient
@@ -16,7 +17,7 @@ import Testing
         #expect(batch.isEmpty && batch.packets.isEmpty)
     }
 
-    @Test("a statement that fills a packet continues in the next one, and its answer follows these packets")
+    @Test("a statement that fills a packet continues in the next one, and its answer follows these packets", .enabled(if: runsAllTests))
     func largeStatement() {
         var batch = StatementBatch()
         batch.append([UInt8](repeating: 0x20, count: PacketFraming.maxPacketPayloadBytes - 1).span.bytes)

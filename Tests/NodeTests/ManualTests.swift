@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Compares the command lines in README and `docs` with the options of the programs.
@@ -7,7 +8,8 @@ import Testing
     /// The commands, by the names of their programs. Each program runs only once.
     private static let commands = Result { try Dictionary(uniqueKeysWithValues: programs.map { ($0, try ProgramCommand(of: $0)) }) }
 
-    @Test func `every command line of the manual can be used`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `every command line of the manual can be used`() throws {
         let commands = try Self.commands.get()
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
         let docs = try FileManager.default.contentsOfDirectory(at: root.appending(path: "docs"), includingPropertiesForKeys: nil)

@@ -1,10 +1,11 @@
+import TestSupport
 import Testing
 
 @testable import Raft
 
 @Suite("Messages that no correct member sends")
 struct HostileMessageTests {
-    @Test("are refused or outlived, in every role, and never trap", arguments: 1...4 as ClosedRange<UInt64>)
+    @Test("are refused or outlived, in every role, and never trap", .enabled(if: runsAllTests), arguments: 1...4 as ClosedRange<UInt64>)
     func neverTrap(seed: UInt64) {
         var random = RandomSource(seed: seed)
         var refused = 0

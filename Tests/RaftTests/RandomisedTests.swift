@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Raft
@@ -8,7 +9,7 @@ struct RandomisedTests {
     /// `KINGBUS_RAFT_SEEDS` sets another number of seeds for all parts together.
     static let seedsPerPart = (ProcessInfo.processInfo.environment["KINGBUS_RAFT_SEEDS"].flatMap { Int($0) } ?? 300) / 10
 
-    @Test("nothing committed is lost, and after the faults the cluster agrees and goes on", arguments: 0..<10)
+    @Test("nothing committed is lost, and after the faults the cluster agrees and goes on", .enabled(if: runsAllTests), arguments: 0..<10)
     func faults(part: Int) {
         for seed in (part * Self.seedsPerPart)..<((part + 1) * Self.seedsPerPart) {
             var run = FaultRun(seed: UInt64(seed) + 1)

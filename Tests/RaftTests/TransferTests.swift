@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Raft
@@ -248,6 +249,7 @@ struct TransferTests {
 
     @Test(
         "leadership does not go round where all disks take the same time for a write and begin at different moments",
+        .enabled(if: runsAllTests),
         arguments: [[0, 8, 40], [0, 12, 36], [0, 24, 24], [0, 30, 44], [0, 40, 8]])
     func slowOutOfPhase(beginnings: [Int]) throws {
         let cluster = try makeClusterOfSlowDisks()

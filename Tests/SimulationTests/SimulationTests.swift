@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Clusters under faults, one for each seed. `KINGBUS_SEED=N` runs one and prints its trace; `KINGBUS_LONG=1` runs thousands.
-struct SimulationTests {
+@Suite(.enabled(if: runsAllTests)) struct SimulationTests {
     private static let environment = ProcessInfo.processInfo.environment
     private static let seed = environment["KINGBUS_SEED"].flatMap { UInt64($0) }
     private static let isLong = environment["KINGBUS_LONG_RUNS"] != nil

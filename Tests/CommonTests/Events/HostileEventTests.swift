@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test("mutated events trap nothing", arguments: 0..<10)
+    @Test("mutated events trap nothing", .enabled(if: runsAllTests), arguments: 0..<10)
     func mutations(seed: Int) throws {
         var generator = SeededGenerator(seed: UInt64(seed))
         var decoders = EveryDecoder()
@@ -82,7 +82,9 @@ import Testing
         try BinlogFile.names.flatMap { try BinlogFile($0).events.map(\.bytes) }.filter { $0.count < 2048 }
     }
 
-    @Test("all recorded events, mutated 100 000 times, trap nothing and claim no memory that they do not fill", arguments: 0..<10)
+    @Test(
+        "all recorded events, mutated 100 000 times, trap nothing and claim no memory that they do not fill", .enabled(if: runsAllTests),
+        arguments: 0..<10)
     func recordedMutations(seed: Int) throws {
         var generator = SeededGenerator(seed: UInt64(1000 + seed))
         var decoders = EveryDecoder()

@@ -1,5 +1,6 @@
 import Common
 import MySQLWire
+import TestSupport
 import Testing
 
 /// State, input → action, state.
@@ -19,7 +20,7 @@ import Testing
         return client
     }
 
-    @Test("each state is reached by its payloads")
+    @Test("each state is reached by its payloads", .enabled(if: runsAllTests))
     func states() {
         #expect(client(after: []).state == .awaitingGreeting)
         #expect(client(after: [Self.greeting.encoded()]).state == .awaitingVerdict)

@@ -21,7 +21,9 @@ import Testing
         #expect(writer.sequence == 5)
     }
 
-    @Test("a long payload is split, and an exact multiple ends with an empty packet", arguments: [(-1, 1), (0, 2), (1, 2)])
+    @Test(
+        "a long payload is split, and an exact multiple ends with an empty packet", .enabled(if: runsAllTests),
+        arguments: [(-1, 1), (0, 2), (1, 2)])
     func split(difference: Int, packets: Int) throws {
         let payload = [UInt8](repeating: 7, count: Self.full + difference)
         var writer = PacketWriter(sequence: 255)
@@ -37,7 +39,7 @@ import Testing
         #expect(parser.bufferedByteCount == 0)
     }
 
-    @Test("two full packets and a short one make one payload, with the next payload behind it")
+    @Test("two full packets and a short one make one payload, with the next payload behind it", .enabled(if: runsAllTests))
     func joined() throws {
         var generator = SeededGenerator(seed: 5)
         let part = (0..<1_000_003).map { _ in UInt8(truncatingIfNeeded: generator.next()) }

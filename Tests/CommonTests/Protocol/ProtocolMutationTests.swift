@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Mutated payloads in every state. Each state machine must answer or report an error, and must never trap.
-@Suite struct ProtocolMutationTests {
+@Suite(.enabled(if: runsAllTests)) struct ProtocolMutationTests {
     /// The number of mutations for each state. `scripts/test --long` makes ten times as many.
     private static let mutationCount = ProcessInfo.processInfo.environment["KINGBUS_LONG"] == "1" ? 100_000 : 10_000
 

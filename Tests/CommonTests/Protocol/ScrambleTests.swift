@@ -1,5 +1,6 @@
 import Common
 import MySQLWire
+import TestSupport
 import Testing
 
 /// Expected values come from Python's hashlib, for the nonce 01 02 … 14.
@@ -93,7 +94,7 @@ import Testing
         #expect(Fixture.keyPair.decrypt(encrypted.span.bytes.extracting(0..<255), nonce: Fixture.nonce) == nil)
     }
 
-    @Test("a server makes its key pair once")
+    @Test("a server makes its key pair once", .enabled(if: runsAllTests))
     func serverKeyPair() throws {
         #expect(try ServerKeyPair(Fixture.keyPair).pair() === Fixture.keyPair)
         let server = ServerKeyPair()

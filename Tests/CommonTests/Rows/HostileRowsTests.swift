@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test("mutated JSON traps nothing and stays small", arguments: 0..<4)
+    @Test("mutated JSON traps nothing and stays small", .enabled(if: runsAllTests), arguments: 0..<4)
     func json(seed: Int) throws {
         var generator = SeededGenerator(seed: UInt64(seed) &+ 100)
         let documents = try RecordedTables("rows-mysql-9.7.4-full.000001").tables.values.flatMap(\.values).joined().compactMap(\.document)
@@ -115,7 +115,9 @@ extension HostileRowsTests {
         #expect(throws: CodecError.self) { try TableMapEvent(decoding: event.span.bytes, checksum: .none) }
     }
 
-    @Test("many changes that each move a long array are given up, and a thousand are made", arguments: [1_000, 100_000])
+    @Test(
+        "many changes that each move a long array are given up, and a thousand are made", .enabled(if: runsAllTests),
+        arguments: [1_000, 100_000])
     func manyChanges(count: Int) {
         // Inserts a null before the first element of an array. The array is empty at first.
         let change: [UInt8] = [1, 4] + Array("$[0]".utf8) + [2, JSONB.literal, JSONB.null]

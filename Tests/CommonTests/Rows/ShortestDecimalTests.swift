@@ -23,7 +23,7 @@ import Testing
         return String(digits)
     }
 
-    @Test("random doubles and singles have the digits that Swift prints, and are read back", arguments: 0..<4)
+    @Test("random doubles and singles have the digits that Swift prints, and are read back", .enabled(if: runsAllTests), arguments: 0..<4)
     func random(seed: Int) {
         var generator = SeededGenerator(seed: UInt64(seed))
         for _ in 0..<20_000 {

@@ -199,7 +199,8 @@ private struct TableModel {
         }
     }
 
-    @Test func `Of tables that the log creates everything is known, and right`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `Of tables that the log creates everything is known, and right`() throws {
         for seed in 0..<UInt64(16) {
             let score = try Self.check(seed: seed, skipped: 0, knowsToday: seed % 2 == 0)
             #expect(score.known > 0 && score.unknown == 0, "seed \(seed)")

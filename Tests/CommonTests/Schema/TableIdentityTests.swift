@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Common
@@ -215,7 +216,7 @@ import Testing
     }
 
     @Test(
-        "ten times the ALTERs need at most fifteen times the work",
+        "ten times the ALTERs need at most fifteen times the work", .enabled(if: runsAllTests),
         arguments: [
             ["ALTER b SET DEFAULT 1"], ["MODIFY b INT COMMENT 'x'"], ["ADD c INT", "DROP c"], ["MODIFY b BIGINT", "MODIFY b INT"],
             ["RENAME COLUMN b TO c", "RENAME COLUMN c TO b"],

@@ -115,7 +115,8 @@ import Testing
     @Test(arguments: ["CREATE TABLE a (id int", "CREATE TABLE a (id int,", "CREATE TABLE a (`id", "CREATE TABLE a (id enum('a", "/* open"])
     func `what is cut off is refused`(text: String) { #expect(throws: CodecError.self) { try Self.tables(text) } }
 
-    @Test func `Mutation: a changed dump is read or refused`() {
+    @Test(.enabled(if: runsAllTests))
+    func `Mutation: a changed dump is read or refused`() {
         let bytes = Array(Self.dump.utf8)
         var generator = SeededGenerator(seed: 1)
         for _ in 0..<300 {

@@ -194,7 +194,8 @@ import Testing
         #expect(Self.shown(cut) == "unknown d.t: only the beginning of the statement is known")
     }
 
-    @Test func `Mutation: any bytes are read in bounded time and never trap`() {
+    @Test(.enabled(if: runsAllTests))
+    func `Mutation: any bytes are read in bounded time and never trap`() {
         let texts = [
             "CREATE TABLE IF NOT EXISTS `t` (a INT UNSIGNED DEFAULT (1+2) COMMENT 'x', b ENUM('a','b') CHARACTER SET gbk, KEY (a(3))) CHARSET=latin1",
             "ALTER TABLE d.t ADD (a INT, b CHAR(3)), DROP c, CHANGE `d` e DECIMAL(5,2) AFTER a, CONVERT TO CHARACTER SET utf8, RENAME u",

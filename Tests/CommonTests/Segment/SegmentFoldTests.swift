@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test("altered payloads never trap")
+    @Test("altered payloads never trap", .enabled(if: runsAllTests))
     func hostile() throws {
         let full = try SegmentSamples.fullState()
         let state = try SegmentSamples.begun()

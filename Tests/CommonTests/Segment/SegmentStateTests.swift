@@ -29,7 +29,7 @@ import Testing
         #expect(try !decoded.fileHeader().isEmpty)
     }
 
-    @Test("truncated and altered states are errors or states, and never trap")
+    @Test("truncated and altered states are errors or states, and never trap", .enabled(if: runsAllTests))
     func hostile() throws {
         let bytes = try SegmentSamples.fullState().encoded()
         for length in 0..<bytes.count { _ = try? LogState(decoding: bytes.span.bytes.extracting(0..<length)) }

@@ -3,6 +3,7 @@ import Hummingbird
 import HummingbirdTesting
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeAdmin
@@ -11,11 +12,13 @@ import Testing
 @Suite struct AdminAccessTests {
     private let both = AdminTokens(full: AdminFixture.fullToken, read: AdminFixture.readToken)
 
-    @Test(arguments: [
-        "", "Bearer", "Bearer ", "full-secret", "Basic full-secret", "Bearer full-secre", "Bearer full-secrets",
-        "Bearer full-secretfull-secret",
-        "Bearer Full-Secret", "Bearer full-secret x",
-    ])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: [
+            "", "Bearer", "Bearer ", "full-secret", "Basic full-secret", "Bearer full-secre", "Bearer full-secrets",
+            "Bearer full-secretfull-secret",
+            "Bearer Full-Secret", "Bearer full-secret x",
+        ])
     func `only the probes are answered without the right token`(_ authorization: String) async throws {
         let fixture = AdminFixture()
         for path in ["/v1/status", "/metrics", "/v1/openapi.json", "/nowhere"] {

@@ -3,6 +3,7 @@ import Common
 import Hummingbird
 import NIOCore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeAdmin
@@ -22,7 +23,8 @@ import Testing
         (.put, "/v1/drill", #"{"passed":false,"backup":"b","reason":"r"}"#), (.delete, "/v1/drill", "{}"),
     ]
 
-    @Test func `every change goes to the leader, and the client gets the leader's answer`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `every change goes to the leader, and the client gets the leader's answer`() async throws {
         for (method, path, body) in Self.changes {
             let leader = AdminFixture()
             let follower = AdminFixture()

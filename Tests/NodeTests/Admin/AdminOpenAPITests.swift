@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Foundation
 import Hummingbird
+import TestSupport
 import Testing
 
 @testable import NodeAdmin
@@ -15,7 +16,8 @@ import Testing
         return try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? Object)
     }
 
-    @Test func `the description names exactly the paths that are served`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `the description names exactly the paths that are served`() async throws {
         let paths = try #require(try await document()["paths"] as? [String: Object])
         let operations = paths.flatMap { path, methods in methods.keys.map { "\($0) \(path)" } }
         #expect(
@@ -54,11 +56,14 @@ import Testing
         #expect(API.history(limit: nil).path == "/v1/history")
     }
 
-    @Test(arguments: [
-        "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention", "/v1/samples",
-        "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
-        "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive", "/v1/drill",
-    ])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: [
+            "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention",
+            "/v1/samples",
+            "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
+            "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive", "/v1/drill",
+        ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()
         let operation = try #require((document["paths"] as? [String: Object])?[path]?["get"] as? Object)

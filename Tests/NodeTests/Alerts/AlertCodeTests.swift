@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Every alert of the manual has a test that causes it.
@@ -13,7 +14,8 @@ import Testing
             .replacing(/(?:retry|refused|blocked|barred|code:)[ (]\s*"\w+"/, with: "")
     }
 
-    @Test func `each alert is caused by a test`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `each alert is caused by a test`() throws {
         let page = try String(contentsOf: Self.root.appending(path: "docs/alerts.md"), encoding: .utf8)
         let cells = page.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { $0.split(separator: "|")[0] }
         let column: String = cells.joined(separator: " ")

@@ -2,6 +2,7 @@ import ClusterAPI
 import LogFormat
 import NIOCore
 import Raft
+import TestSupport
 import Testing
 
 @testable import NodeConsensus
@@ -15,7 +16,8 @@ import Testing
         #expect(ClusterReport(decoding: report.encoded()) == report)
     }
 
-    @Test func `a report that is too long is sent with fewer replicas`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a report that is too long is sent with fewer replicas`() throws {
         let report = ClusterFixture.report("n2", replicas: 5000)
         let bytes = report.encoded()
         #expect(bytes.count <= ClusterReport.maxBytes)

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import TestSupport
 import Testing
 
 @testable import kingbus_node
@@ -33,7 +34,8 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: dataDirectory))
     }
 
-    @Test func `the exit code is 64 for a wrong option and for a file that cannot be used`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `the exit code is 64 for a wrong option and for a file that cannot be used`() async throws {
         let empty = try file("empty", "")
         let key = try file("key", "not a key\n")
         let cluster = ["--initial-cluster", "n1=127.0.0.1:7707,n2=127.0.0.1:7708"]

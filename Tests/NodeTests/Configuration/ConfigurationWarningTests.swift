@@ -57,7 +57,8 @@ import Testing
         #expect(try !warnings([], ["KINGBUS_PASSWORD": "hunter2"]).joined().contains("hunter2"))
     }
 
-    @Test func `a certificate that the other side would refuse causes a warning`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a certificate that the other side would refuse causes a warning`() throws {
         let peer = [
             "--peer-tls-cert", try file("peer.pem", PeerCertificates.certificate), "--peer-tls-key",
             try file("peer.key", PeerCertificates.key),
@@ -121,7 +122,8 @@ import Testing
         #expect(format == .json)
     }
 
-    @Test func `ports and data directories that cannot work are refused`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `ports and data directories that cannot work are refused`() throws {
         let plain = try file("plain", "")
         let wrong = [
             ["--mysql-listen", "127.0.0.1:8707"], ["--peer-listen", "0.0.0.0:3307", "--insecure"], ["--data-dir", ""],

@@ -6,6 +6,7 @@ import LogFormat
 import Logging
 import MySQLWire
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeBase
@@ -96,18 +97,20 @@ import Testing
         #expect(configuration.upstreamPassword == SecretBytes(Array("secret".utf8)))
     }
 
-    @Test(arguments: [
-        ["--mysql-listen", "nowhere"], ["--segment-size", "1KiB"], ["--segment-size", "x"], ["--min-free", "100%"],
-        ["--upstream", "http://x"], ["--upstream", "mysql://db1:3306"], ["--start-gtid-set", "x"], ["--server-uuid", "x"],
-        ["--server-id", "0"], ["--heartbeat-interval", "600ms"], ["--heartbeat-interval", "0ms"], ["--log-level", "loud"],
-        ["--mysql-tls-cert", "a.pem"], ["--admin-listen", "0.0.0.0:8707"], ["--replica-user", ""], ["--name", ""],
-        ["--leader-priority", "101"],
-        ["--failover-hook", "/nonexistent"],
-        ["--failover-hook", "/bin"],
-        ["--failover-hook-timeout", "0s"], ["--failover-hook-timeout", "6m"], ["--failover-hook-timeout", "x"],
-        ["--failover-hook-required"],
-        ["--mysql-listen", "0.0.0.0:3307", "--replica-user", "repl"],
-    ])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: [
+            ["--mysql-listen", "nowhere"], ["--segment-size", "1KiB"], ["--segment-size", "x"], ["--min-free", "100%"],
+            ["--upstream", "http://x"], ["--upstream", "mysql://db1:3306"], ["--start-gtid-set", "x"], ["--server-uuid", "x"],
+            ["--server-id", "0"], ["--heartbeat-interval", "600ms"], ["--heartbeat-interval", "0ms"], ["--log-level", "loud"],
+            ["--mysql-tls-cert", "a.pem"], ["--admin-listen", "0.0.0.0:8707"], ["--replica-user", ""], ["--name", ""],
+            ["--leader-priority", "101"],
+            ["--failover-hook", "/nonexistent"],
+            ["--failover-hook", "/bin"],
+            ["--failover-hook-timeout", "0s"], ["--failover-hook-timeout", "6m"], ["--failover-hook-timeout", "x"],
+            ["--failover-hook-required"],
+            ["--mysql-listen", "0.0.0.0:3307", "--replica-user", "repl"],
+        ])
     func `the error for a wrong value names its option`(arguments: [String]) {
         let error = #expect(throws: NodeError.self) { try self.configuration(arguments) }
         #expect(error?.exitCode == 64)

@@ -35,8 +35,8 @@ import Testing
         try await port.close()
     }
 
-    @Test func `a server that answers, or refuses a login, lives; a closed port, and an open one without a greeting, do not`() async throws
-    {
+    @Test(.enabled(if: runsAllTests))
+    func `a server that answers, or refuses a login, lives; a closed port, and an open one without a greeting, do not`() async throws {
         var source = ScriptedSource()
         let answering = try await SourcePort(source)
         source.refusesLogins = true

@@ -9,7 +9,7 @@ import Testing
 
 /// Mutations of recorded sessions of the admin port, over real connections to a server. Nothing traps, every answer is HTTP, no answer reports an
 /// internal error, and every connection ends.
-@Suite struct AdminPortMutationTests {
+@Suite(.enabled(if: runsAllTests)) struct AdminPortMutationTests {
     private enum PortState: String, CaseIterable {
         case head = "in a head"
         case body = "in a body of known length"

@@ -31,7 +31,9 @@ import Testing
         return bytes
     }
 
-    @Test(arguments: files) func `mutated dumps of real files end in a reason or in a log that folds`(name: String) throws {
+    @Test(.enabled(if: runsAllTests), arguments: files) func `mutated dumps of real files end in a reason or in a log that folds`(
+        name: String
+    ) throws {
         let fixture = try LogFixture()
         let events = try Corpus.events(name)
         var random = SeededGenerator(seed: UInt64(Self.files.firstIndex(of: name) ?? 0))
@@ -81,7 +83,8 @@ import Testing
         event.store(littleEndian: eventChecksum(of: event.span.bytes.extracting(0..<end)), at: end)
     }
 
-    @Test func `fifty thousand answers of a hostile server end the login or the preparation`() {
+    @Test(.enabled(if: runsAllTests))
+    func `fifty thousand answers of a hostile server end the login or the preparation`() {
         var random = SeededGenerator(seed: 41)
         let ours = UpstreamPreparation.Ours(
             executed: SourceFile.set("1-9"), isFirstContact: false, startSet: nil, serverID: 77, serverUUID: SourceFile.source,

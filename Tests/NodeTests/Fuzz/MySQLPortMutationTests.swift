@@ -13,7 +13,7 @@ import Testing
 
 /// Mutations of recorded sessions in every state of the MySQL port. Nothing traps, closed connections leave nothing in memory, and every answer
 /// consists of whole packets.
-@Suite struct MySQLPortMutationTests {
+@Suite(.enabled(if: runsAllTests)) struct MySQLPortMutationTests {
     private enum PortState: String, CaseIterable {
         case awaitingResponse = "awaiting the login response"
         case tlsRequested = "TLS requested"

@@ -23,7 +23,9 @@ import Testing
         #expect(!channel.isActive)
     }
 
-    @Test(arguments: [false, true]) func `a MySQL client is told that it is at the wrong port`(_ hasTLS: Bool) async throws {
+    @Test(.enabled(if: runsAllTests), arguments: [false, true]) func `a MySQL client is told that it is at the wrong port`(_ hasTLS: Bool)
+        async throws
+    {
         let node = try await PeerNode("n1", tls: hasTLS ? PeerCertificates.tls() : nil)
         let client = try await RawClient(node.address)
         try await eventually { client.isClosed }

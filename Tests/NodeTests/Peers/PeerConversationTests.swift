@@ -100,7 +100,8 @@ import Testing
         await PeerNode.close(first, again)
     }
 
-    @Test func `a member that has moved is found where it says it is`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a member that has moved is found where it says it is`() async throws {
         let (first, second, other) = (try await PeerNode("n1"), try await PeerNode("n2"), try await PeerNode("n3"))
         // Another member now has the address that the cluster knows for this one.
         first.peers.setMembers([await first.member(), await second.member(at: other.address)])
@@ -139,7 +140,8 @@ import Testing
         await PeerNode.close(first, second)
     }
 
-    @Test func `a new node does not warn of members that the older part of the log names`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a new node does not warn of members that the older part of the log names`() async throws {
         let lines = Mutex<[String]>([])
         var logger = Logger(label: "test", factory: { _ in LineKeeper { line in lines.withLock { $0.append(line) } } })
         logger.logLevel = .warning

@@ -16,7 +16,8 @@ import Testing
 @Suite struct PeerFlowTests {
     private static let heartbeat = Message.Body.heartbeat(commitIndex: 1, readRound: 2)
 
-    @Test func `heartbeats pass an entry of 200 MB`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `heartbeats pass an entry of 200 MB`() async throws {
         let (first, second) = try await PeerNode.pair(group: PeerNode.busyGroup)
         var maker = SampleEntries()
         let entry = try maker.spooled(byteCount: 200 << 20, directory: first.log.spoolDirectory)
@@ -102,7 +103,8 @@ import Testing
         await node.peers.close()
     }
 
-    @Test func `a member that does not read costs no memory behind TLS either`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a member that does not read costs no memory behind TLS either`() async throws {
         let (first, second) = try await PeerNode.pair(
             tls: PeerCertificates.tls(), group: MultiThreadedEventLoopGroup(numberOfThreads: 2))
         var maker = SampleEntries()

@@ -71,7 +71,7 @@ import Testing
         await PeerNode.close(first, second)
     }
 
-    @Test(arguments: [Chunk.whole, .begin])
+    @Test(.enabled(if: runsAllTests), arguments: [Chunk.whole, .begin])
     func `what bears on the state comes into memory, also where it is larger than an event may be there`(chunk: Chunk) async throws {
         let (first, second) = try await PeerNode.pair(group: PeerNode.busyGroup)
         var maker = SampleEntries()

@@ -16,7 +16,7 @@ import Testing
 
 /// Mutations of recorded sessions in every state of both ends of a peer connection. Nothing traps, closed connections leave nothing in memory, and no
 /// incomplete message is delivered.
-@Suite struct PeerMutationTests {
+@Suite(.enabled(if: runsAllTests)) struct PeerMutationTests {
     enum PeerState: String, CaseIterable, Sendable {
         case beginning = "before the preface"
         case hello = "awaiting the hello"

@@ -1,4 +1,5 @@
 import ClusterAPI
+import TestSupport
 import Testing
 
 @testable import NodeStatus
@@ -31,7 +32,8 @@ import Testing
         #expect(recent.gone(from: moved, except: ["u4"]).isEmpty)
     }
 
-    @Test func `of many replicas that have gone, the latest are kept`() {
+    @Test(.enabled(if: runsAllTests))
+    func `of many replicas that have gone, the latest are kept`() {
         var recent = RecentReplicas()
         for number in UInt32(1)...230 { recent.note([replica(number)], at: UInt64(number)) }
         let latest: [UInt32] = (31...230).reversed()

@@ -41,7 +41,8 @@ import Testing
         await fixture.peers.close()
     }
 
-    @Test func `a round reads no faster than it may`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a round reads no faster than it may`() async throws {
         let fixture = try await RepairFixture(rowBytes: 1 << 20)
         let byteCount = try (0..<3).reduce(0) { $0 + (try fixture.bytes($1).count) }
         let repair = try repair(fixture, members: [], scrubs: true, bytesPerSecond: byteCount)

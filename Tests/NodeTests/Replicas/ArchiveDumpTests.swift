@@ -128,7 +128,9 @@ import Testing
 
     // MARK: - No seam
 
-    @Test(arguments: [1, 1 << 20] as [UInt64]) func `each dump is the same as from the log`(markDistance: UInt64) throws {
+    @Test(.enabled(if: runsAllTests), arguments: [1, 1 << 20] as [UInt64]) func `each dump is the same as from the log`(
+        markDistance: UInt64
+    ) throws {
         try archive(markDistance: markDistance)
         var commands = ["", "2-14", "1-3:5:9"].map(holding) + (1...14).map { holding("1-\($0)") }
         commands += ["", "b.000000", "b.000003", "other.000001"].map { RecordedSessions.dump(file: $0, position: 4) }
@@ -266,7 +268,8 @@ import Testing
         withExtendedLifetime(other) {}
     }
 
-    @Test func `damage inside a large event is reported before the event begins`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `damage inside a large event is reported before the event begins`() throws {
         var file = SourceFile("b.000001")
         file.position = fixture.state.position
         var random = SystemRandomNumberGenerator()

@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import Logging
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import NodeBase
@@ -26,7 +27,8 @@ import Testing
         #expect(definitions.recentFailure?.contains("no leader") == true)
     }
 
-    @Test func `waiting questions are bounded by their bytes`() {
+    @Test(.enabled(if: runsAllTests))
+    func `waiting questions are bounded by their bytes`() {
         let (monitor, isOver, answers) = (Monitor(), Reloadable<Bool>(false), Reloadable<Definitions.Answer?>(nil))
         definitions.setSource { () throws(DefinitionSource.Absence) in
             monitor.locked { while !isOver.value { monitor.wait() } }
@@ -50,7 +52,8 @@ import Testing
         #expect(throws: (any Error).self) { try session.use("a" + String(repeating: "\u{301}", count: 100)) }
     }
 
-    @Test func `the check of privileges ends with a warning if the upstream does not answer`() async {
+    @Test(.enabled(if: runsAllTests))
+    func `the check of privileges ends with a warning if the upstream does not answer`() async {
         let (monitor, isOver) = (Monitor(), Reloadable<Bool>(false))
         definitions.setSource { () throws(DefinitionSource.Absence) in
             monitor.locked { while !isOver.value { monitor.wait() } }

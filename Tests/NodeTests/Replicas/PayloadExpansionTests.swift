@@ -1,6 +1,7 @@
 import Common
 import LogStore
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import NodeBase
@@ -33,7 +34,7 @@ import Testing
         return try #require(payloads(of: bytes)).map { Array($0.bytes.dropFirst()) }
     }
 
-    @Test(arguments: [ChecksumAlgorithm.crc32, .none])
+    @Test(.enabled(if: runsAllTests), arguments: [ChecksumAlgorithm.crc32, .none])
     func `each event comes by itself, with the file's checksum and the place of the whole`(_ checksum: ChecksumAlgorithm) throws {
         var file = SourceFile("b.000001")
         file.checksum = checksum

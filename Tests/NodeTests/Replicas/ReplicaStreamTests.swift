@@ -4,6 +4,7 @@ import LogFormat
 import LogStore
 import MySQLWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import NodeBase
@@ -469,7 +470,8 @@ import Testing
 
     // MARK: - Sizes
 
-    @Test(arguments: [(-2, 1), (-1, 1), (0, 2), (1, 2)]) func `an event fills a packet, and one of the largest size is followed by another`(
+    @Test(.enabled(if: runsAllTests), arguments: [(-2, 1), (-1, 1), (0, 2), (1, 2)])
+    func `an event fills a packet, and one of the largest size is followed by another`(
         more: Int, packets: Int
     ) throws {
         var file = SourceFile("b.000001")

@@ -164,14 +164,17 @@ import Testing
         #expect(closed.allSatisfy { disk.readBytes(of: $0.path) == 0 })
     }
 
-    @Test func `index files change no answer`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `index files change no answer`() throws {
         let expected = try answers(restart().service)
         try writeFiles(of: fixture.log)
         let differences = zip(try answers(restart().service), expected).enumerated().filter { $1.0 != $1.1 }.map(\.offset)
         #expect(differences.isEmpty)
     }
 
-    @Test(arguments: Flaw.allCases) func `a file with a flaw changes no answer, and is written again`(flaw: Flaw) throws {
+    @Test(.enabled(if: runsAllTests), arguments: Flaw.allCases) func `a file with a flaw changes no answer, and is written again`(
+        flaw: Flaw
+    ) throws {
         let expected = try answers(restart().service)
         try writeFiles(of: fixture.log)
         let paths = closed.map(indexPath)

@@ -2,6 +2,7 @@ import Common
 import LogStore
 import MySQLWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import NodeBase
@@ -51,7 +52,9 @@ import Testing
     }
 
     /// With the event's header, its checksum and the three bytes before it, the last two sizes fill one packet and two packets exactly.
-    @Test(arguments: [[100], [200_000], [300_000, 5], [300_000], [PacketFraming.maxPacketPayloadBytes - 26], [2 * (1 << 24) - 28]])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: [[100], [200_000], [300_000, 5], [300_000], [PacketFraming.maxPacketPayloadBytes - 26], [2 * (1 << 24) - 28]])
     mutating func `every event is received, and the last transaction is to be acknowledged`(rowBytes: [Int]) throws {
         try fixture.append(file.transaction(1))
         try fixture.append(file.transaction(2, rowBytes: rowBytes))

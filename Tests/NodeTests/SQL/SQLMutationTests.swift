@@ -4,7 +4,7 @@ import Testing
 
 @testable import NodeServing
 
-@Suite struct SQLMutationTests {
+@Suite(.enabled(if: runsAllTests)) struct SQLMutationTests {
     private static let statements: [[UInt8]] = [
         "SELECT UNIX_TIMESTAMP()", "SELECT @@GLOBAL.SERVER_ID", "SET @master_heartbeat_period= 30000001024",
         "SET @master_binlog_checksum = @@global.binlog_checksum, @source_binlog_checksum = @@global.binlog_checksum",

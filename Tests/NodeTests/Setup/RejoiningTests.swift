@@ -4,6 +4,7 @@ import Foundation
 import Hummingbird
 import Logging
 import NodeBase
+import TestSupport
 import Testing
 
 @testable import NodeAdmin
@@ -11,7 +12,8 @@ import Testing
 @testable import kingbus_node
 
 @Suite struct RejoiningTests {
-    @Test func `a node asks to be added until it has a leader, and then never again`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a node asks to be added until it has a leader, and then never again`() async throws {
         let fixture = AdminFixture()
         try await fixture.server().whileRunning { bound in
             let joining = Joining(
@@ -31,7 +33,8 @@ import Testing
         }
     }
 
-    @Test func `a removed node moves its data directory aside, and deletes nothing`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a removed node moves its data directory aside, and deletes nothing`() async throws {
         let parent = FileManager.default.temporaryDirectory.appending(path: "kingbus-rejoin-\(UInt32.random(in: .min ... .max))").path
         try FileManager.default.createDirectory(atPath: parent + "/data/log", withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: parent) }

@@ -85,7 +85,7 @@ final class OpenedLog {
 }
 
 @Suite struct CutSearchTests {
-    @Test(arguments: UnorderedLog.Indexes.allCases, [UnorderedLog.markDistance, 1 << 30])
+    @Test(.enabled(if: runsAllTests), arguments: UnorderedLog.Indexes.allCases, [UnorderedLog.markDistance, 1 << 30])
     func `the cut at a time is before the first transaction that is not earlier`(files: UnorderedLog.Indexes, distance: UInt64) throws {
         let opened = try OpenedLog(seed: 1, files, markDistance: distance)
         let all = opened.sample.transactions
@@ -130,7 +130,7 @@ final class OpenedLog {
             oldest.previous == nil && oldest.gtidSetBefore == oldest.purgedGTIDSet && oldest.purgedGTIDSet == "\(kept.startState.executed)")
     }
 
-    @Test(arguments: [2, 3])
+    @Test(.enabled(if: runsAllTests), arguments: [2, 3])
     func `the archive gives the same answers as the segments that were purged`(kept: Int) throws {
         let opened = try OpenedLog(seed: 7)
         let (all, held) = (opened.sample.transactions, opened.log.catalog.segments()[1].startState.executed)

@@ -33,7 +33,7 @@ import Testing
         return found
     }
 
-    @Test(arguments: [0, 2, 3])
+    @Test(.enabled(if: runsAllTests), arguments: [0, 2, 3])
     func `the transactions around a cut are those of the log, across marks, segments and the archive's end`(kept: Int) throws {
         let opened = try OpenedLog(seed: 7)
         if kept > 0 { try opened.archive(from: 0, keepingFrom: kept) }
@@ -47,7 +47,7 @@ import Testing
         #expect(end.earlier?.map(\.gtid) == all.suffix(2).map(\.description) && end.later == [])
     }
 
-    @Test(arguments: ["t1", "t2"])
+    @Test(.enabled(if: runsAllTests), arguments: ["t1", "t2"])
     func `searches that go on where the last one ended find each change once, also compressed and archived ones`(table: String) throws {
         let opened = try OpenedLog(seed: 7, .sound)
         let all = try opened.sample.transactions.compactMap { try opened.locate(.gtid($0.gtid)).transaction }

@@ -107,7 +107,8 @@ import Testing
         }
     }
 
-    @Test func `a late answer closes a connection to an address that the name has lost, and no other`() async throws {
+    @Test(.enabled(if: runsAllTests))
+    func `a late answer closes a connection to an address that the name has lost, and no other`() async throws {
         try await withServers { port in
             names.answer("db", "127.0.0.1")
             _ = await outcome(connect("db", port))

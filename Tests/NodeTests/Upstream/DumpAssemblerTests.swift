@@ -291,7 +291,9 @@ import Testing
         #expect(throws: UpstreamFailure.self) { try self.store(&assembler, lie, step: 4096) }
     }
 
-    @Test(arguments: [0, 1, 2]) func `an event whose packet is of the largest size, or near it, arrives whole`(more: Int) throws {
+    @Test(.enabled(if: runsAllTests), arguments: [0, 1, 2]) func `an event whose packet is of the largest size, or near it, arrives whole`(
+        more: Int
+    ) throws {
         var file = SourceFile("b.000001")
         let head = prelude(&file)
         let overhead = EventHeader.byteCount + 4 + 1
@@ -302,7 +304,8 @@ import Testing
         #expect(fixture.state.executed == SourceFile.set("1"))
     }
 
-    @Test func `an event too large for memory goes through a file and arrives whole`() throws {
+    @Test(.enabled(if: runsAllTests))
+    func `an event too large for memory goes through a file and arrives whole`() throws {
         var file = SourceFile("b.000001")
         let head = prelude(&file)
         let events = head + file.transaction(1, rowBytes: [DumpAssembler.maxEventBytesInMemory + 5])

@@ -4,13 +4,15 @@ import LogFormat
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeUpstream
 
 /// The node's connections neither use up a server nor get the node blocked there.
 extension UpstreamTests {
-    @Test(.timeLimit(.minutes(5))) func `a frozen server keeps the login that it has not answered, and no connection is dropped`()
+    @Test(.enabled(if: runsAllTests), .timeLimit(.minutes(5)))
+    func `a frozen server keeps the login that it has not answered, and no connection is dropped`()
         async throws
     {
         let fixture = try LogFixture()

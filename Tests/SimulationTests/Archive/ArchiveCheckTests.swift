@@ -10,7 +10,7 @@ import Testing
 @testable import NodeConsensus
 
 /// Stories of objects that are lost, in the simulation's world without its random faults.
-struct ArchiveCheckTests {
+@Suite(.enabled(if: runsAllTests)) struct ArchiveCheckTests {
     /// One node with an archive of some segments, which has stopped writing.
     private struct Story {
         let world = ArchiveSimulation(seed: 2)

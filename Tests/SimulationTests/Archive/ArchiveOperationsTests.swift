@@ -12,7 +12,7 @@ import Testing
 @testable import NodeConsensus
 
 /// What `archive set`, `off` and `resume` accept and refuse, in the simulation's world without its random faults.
-struct ArchiveOperationsTests {
+@Suite(.enabled(if: runsAllTests)) struct ArchiveOperationsTests {
     private let world = ArchiveSimulation(seed: 2)
     private let first: ArchiveCluster
 

@@ -9,7 +9,7 @@ import Testing
 @testable import NodeConsensus
 
 /// Single stories in the simulation's world, without its random faults.
-struct ArchiveScenarioTests {
+@Suite(.enabled(if: runsAllTests)) struct ArchiveScenarioTests {
     private let world = ArchiveSimulation(seed: 2)
     private let first: ArchiveCluster
 

@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The archive under faults and with second clusters, one run for each seed. `KINGBUS_SEED=N` repeats one and prints what happened.
-struct ArchiveSimulationTests {
+@Suite(.enabled(if: runsAllTests)) struct ArchiveSimulationTests {
     private static let environment = ProcessInfo.processInfo.environment
     private static let seed = environment["KINGBUS_SEED"].flatMap { UInt64($0) }
     private static let isLong = environment["KINGBUS_LONG"] == "1"

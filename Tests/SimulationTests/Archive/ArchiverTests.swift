@@ -3,13 +3,14 @@ import Foundation
 import LogFormat
 import ObjectStore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeArchive
 @testable import NodeConsensus
 
 /// The real threads of a follower, which only tries the store and proposes nothing.
-struct ArchiverTests {
+@Suite(.enabled(if: runsAllTests)) struct ArchiverTests {
     @Test func `a store that has not answered yet is reported, and so is the access key after the answer`() throws {
         let world = ArchiveSimulation(seed: 2)
         var settings = ClusterSettings(segmentSize: 4000)

@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Changes of the primary under faults, one run for each seed. `KINGBUS_SEED=N` repeats one and prints what happened.
-struct FailoverSimulationTests {
+@Suite(.enabled(if: runsAllTests)) struct FailoverSimulationTests {
     private static let environment = ProcessInfo.processInfo.environment
     private static let seed = environment["KINGBUS_SEED"].flatMap { UInt64($0) }
     private static let isLong = environment["KINGBUS_LONG"] == "1"
