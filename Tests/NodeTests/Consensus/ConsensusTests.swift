@@ -160,6 +160,8 @@ import Testing
                 #expect(await member.propose(batch(file.transaction(number)), term: term) == .committed)
             }
             #expect(member.committed.snapshot.state.executed == SourceFile.set("1-7"))
+            // The loop publishes its role at the end of the turn in which it has answered the proposal.
+            try await member.consensus.loop.submit {}.get()
             #expect(member.committed.visibleIndex == member.consensus.currentRole.durableIndex)
         }
         // After a restart, the node has all transactions, and leads in a new term.
