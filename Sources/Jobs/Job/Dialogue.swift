@@ -12,7 +12,8 @@ package struct Dialogue: Sendable {
         var error: @Sendable (String) -> Void
         /// Returns nil at the end of the input.
         var readLine: @Sendable () -> String?
-        var canAsk: @Sendable () -> Bool
+        var hasTerminal: @Sendable () -> Bool
+        var isInBackground: @Sendable () -> Bool = { false }
 
         /// Those of the process. Nothing stays in a buffer, because the process may be killed later.
         package static let standard: Streams = Streams(
@@ -24,7 +25,8 @@ package struct Dialogue: Sendable {
             error: { text in
                 TerminalLine.clear()
                 writeToStandardError(text)
-            }, readLine: { Swift.readLine() }, canAsk: { StandardStreams.canAsk })
+            }, readLine: { Swift.readLine() }, hasTerminal: { StandardStreams.hasTerminal },
+            isInBackground: { StandardStreams.isInBackground })
     }
 
     /// The program's name, at the beginning of each log line.
@@ -49,8 +51,14 @@ package struct Dialogue: Sendable {
 
     package var isJSON: Bool { encodeJSON != nil }
 
-    /// Whether a person sees a question and can answer it.
-    package var canAsk: Bool { streams.canAsk() }
+    /// Whether a person can answer a question, perhaps only after `fg`.
+    package var hasTerminal: Bool { streams.hasTerminal() }
+
+    /// Whether a person can answer now. A question that a released command did not have must not stop a job in the background.
+    package var canAsk: Bool { hasTerminal && !streams.isInBackground() }
+
+    /// Whether such a question is asked. The plan may be old after the answer, so the job must check it again.
+    package var asks: Bool { canAsk && !isConfirmed && !isDryRun }
 
     // MARK: - Printing
 
@@ -87,18 +95,19 @@ package struct Dialogue: Sendable {
     ///
     /// - Parameters:
     ///   - change: what the job is about to do, as a sentence without a full stop.
-    ///   - needsYes: false for what a released command did without a question. It asks only on a terminal.
+    ///   - needsYes: false for what a released command did without a question. It asks only if ``canAsk``.
     /// - Throws: `usage` if `--yes` is needed and missing; `failure` if the user declines.
     package func allows(_ change: String, needsYes: Bool = true) throws(ToolError) -> Bool {
         if isDryRun {
             try print(result: ["would_do": change]) { "would do: \(change.onOneLine)\n" }
             return false
         }
-        if try mustAsk(about: change, needsYes: needsYes) { try confirm(change) }
+        if needsYes || canAsk, try mustAsk(about: change, needsYes: needsYes) { try confirm(change) }
         return true
     }
 
     /// Like ``allows(_:needsYes:)``, for a list with one change in each line. It is printed on stderr, and in a dry run on stdout.
+    /// It also asks in the background.
     package func allows(_ changes: [String], warnings: [String], needsYes: Bool = true) throws(ToolError) -> Bool {
         let text = (changes + warnings.map { "warning: \($0)" }).map { $0.onOneLine + "\n" }.joined()
         if isDryRun {
@@ -107,7 +116,7 @@ package struct Dialogue: Sendable {
         }
         let asks = changes.isEmpty ? false : try mustAsk(about: changes.joined(separator: "; "), needsYes: needsYes)
         // With --output json, stderr has only the error.
-        if !isJSON || canAsk { streams.error(text) }
+        if !isJSON || hasTerminal { streams.error(text) }
         if asks { try confirm("Makes \(changes.count == 1 ? "this change" : "these changes")") }
         return true
     }
@@ -120,7 +129,7 @@ package struct Dialogue: Sendable {
     @discardableResult
     package func confirm(warning: String?) throws(ToolError) -> Bool {
         guard let warning else { return false }
-        guard canAsk, !isConfirmed else {
+        guard hasTerminal, !isConfirmed else {
             warn(warning)
             return false
         }
@@ -128,7 +137,7 @@ package struct Dialogue: Sendable {
         return true
     }
 
-    /// Prints a sentence, and asks whether to go on. Call it only if ``canAsk``.
+    /// Prints a sentence, and asks whether to go on. Call it only if ``hasTerminal``.
     ///
     /// - Throws: `failure` unless the answer is yes.
     package func confirm(_ sentence: String) throws(ToolError) {
@@ -137,12 +146,12 @@ package struct Dialogue: Sendable {
         }
     }
 
-    /// Whether the user answers yes. Call it only if ``canAsk``.
+    /// Whether the user answers yes. Call it only if ``hasTerminal``.
     package func agrees(to question: String = "Continue?") -> Bool {
         ["y", "yes"].contains(answer(to: "\(question) [y/N] ")?.lowercased().filter { !$0.isWhitespace })
     }
 
-    /// Asks until `parse` accepts the answer. Call it only if ``canAsk``.
+    /// Asks until `parse` accepts the answer. Call it only if ``hasTerminal``.
     ///
     /// - Parameter help: a line that is printed after a wrong answer.
     /// - Returns: nil at the end of the input.
@@ -156,7 +165,7 @@ package struct Dialogue: Sendable {
 
     private func mustAsk(about change: String, needsYes: Bool) throws(ToolError) -> Bool {
         if isConfirmed { return false }
-        if canAsk { return true }
+        if hasTerminal { return true }
         guard needsYes else { return false }
         throw ToolError(
             .usage, "without a terminal this needs --yes: \(change)", hint: "--dry-run prints what would be done, and changes nothing")

@@ -85,7 +85,7 @@ struct ArchiveCommand: AsyncParsableCommand {
             if force { request.force = true }
             let answer = try await client.changeArchive(API.purgeArchive, request)
             let plan = try answer.decoded()
-            if confirmation.dryRun || (plan.segments == 0 && StandardStreams.canAsk) {
+            if confirmation.dryRun || (plan.segments == 0 && StandardStreams.hasTerminal) {
                 try print(answer) { plan.text }
                 return .success
             }

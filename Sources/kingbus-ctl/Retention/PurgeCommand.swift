@@ -55,7 +55,7 @@ struct PurgeCommand: CtlCommand {
         let plan = try answer.decoded()
         // At a terminal there is nothing to confirm if nothing would be purged. A script always needs --yes, so that it does not fail only
         // on the day when there is something to purge.
-        if confirmation.dryRun || (plan.segments == 0 && StandardStreams.canAsk) {
+        if confirmation.dryRun || (plan.segments == 0 && StandardStreams.hasTerminal) {
             try print(answer) { plan.text }
             return .success
         }

@@ -66,7 +66,7 @@ struct ServersCommand: AsyncParsableCommand {
             guard let server = servers.first(where: { $0.name == name }) else {
                 throw ToolError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
             }
-            if servers.count == 1, !yes, StandardStreams.canAsk {
+            if servers.count == 1, !yes, StandardStreams.hasTerminal {
                 try connection.dialogue.confirm(
                     "Load balancers that ask the nodes will refuse \(name), and its commits will still wait for the cluster")
             }

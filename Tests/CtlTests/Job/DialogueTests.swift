@@ -15,10 +15,11 @@ final class ScriptedUser: Sendable {
     var output: String { state.withLock { $0.output } }
     var error: String { state.withLock { $0.error } }
 
-    func dialogue(isDryRun: Bool = false, isConfirmed: Bool = false) -> Dialogue {
+    func dialogue(isDryRun: Bool = false, isConfirmed: Bool = false, isInBackground: Bool = false) -> Dialogue {
         let streams = Dialogue.Streams(
             output: { text in self.state.withLock { $0.output += text } }, error: { text in self.state.withLock { $0.error += text } },
-            readLine: { self.state.withLock { $0.answers?.popLast() } }, canAsk: { self.state.withLock { $0.answers != nil } })
+            readLine: { self.state.withLock { $0.answers?.popLast() } }, hasTerminal: { self.state.withLock { $0.answers != nil } },
+            isInBackground: { isInBackground })
         return Dialogue(tool: "tool", isDryRun: isDryRun, isConfirmed: isConfirmed, streams: streams)
     }
 }
@@ -29,6 +30,13 @@ final class ScriptedUser: Sendable {
 
         func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows("Removes cdc", needsYes: needsYes) }
         func perform(in dialogue: Dialogue) -> String { "removed" }
+    }
+
+    @Test func `in the background, a job waits only for the questions that it always had`() async throws {
+        let dialogue = ScriptedUser(answers: []).dialogue(isInBackground: true)
+        #expect(try await Removal(needsYes: false).run(in: dialogue) == "removed")
+        #expect(await #expect(throws: ToolError.self) { try await Removal().run(in: dialogue) }?.code == .failure)
+        #expect(throws: ToolError.self) { try dialogue.confirm(warning: "14:05 has no zone") }
     }
 
     @Test func `a job is done after a yes, and the question names the cluster`() async throws {

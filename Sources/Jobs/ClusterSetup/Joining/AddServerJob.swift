@@ -20,7 +20,7 @@ package struct AddServerJob: PlannedJob {
         let plan = try await join.plan()
         let known = try await client.call(API.servers).servers.first { $0.name == addition.name }
         // A script that gives a registered server new values must not change more than these.
-        guard known == nil || plan.needsPreparation || dialogue.isConfirmed || dialogue.isDryRun || dialogue.canAsk else { return }
+        guard known == nil || plan.needsPreparation || dialogue.isConfirmed || dialogue.isDryRun || dialogue.hasTerminal else { return }
         self.plan = plan
         differences = known?.differences(to: addition) ?? []
     }

@@ -5,10 +5,11 @@ package enum StandardStreams {
     /// Whether text on stdout may have colours.
     package static var showsColour: Bool { isatty(STDOUT_FILENO) == 1 && (getenv("NO_COLOR").map { $0.pointee == 0 } ?? true) }
 
-    /// Whether a person sees a question and can answer it. A job in the background would be stopped when it reads.
-    package static var canAsk: Bool {
-        isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 && [-1, getpgrp()].contains(tcgetpgrp(STDIN_FILENO))
-    }
+    /// Whether questions go to a terminal, and answers come from one.
+    package static var hasTerminal: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
+
+    /// Whether reading an answer would stop the process until the user types `fg`.
+    static var isInBackground: Bool { ![-1, getpgrp()].contains(tcgetpgrp(STDIN_FILENO)) }
 
     /// Writes data to stdout.
     ///
