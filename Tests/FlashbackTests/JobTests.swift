@@ -36,6 +36,12 @@ import Testing
         #expect(server.commits.isEmpty)
     }
 
+    @Test func `an apply is refused if the server is no longer the primary after the answer`() {
+        server.isReadOnly = true
+        #expect(throws: ToolError.self) { try apply(in: .scripted(answer: "y")) }
+        #expect(server.commits.isEmpty)
+    }
+
     @Test(arguments: [false, true])
     func `a dry run writes no file`(isDryRun: Bool) throws {
         let folder = try TemporaryFolder()

@@ -128,7 +128,7 @@ struct RestoreCommand: LogCommand {
                 try credentials(drill.compare, passwordFile)
             }
         } else {
-            try request.checkDump()
+            try request.checkDump(isDryRun: confirmation.dryRun)
             try await request.run(log, into: try credentials(into, passwordFile), spare: try credentials(spare, sparePasswordFile))
         }
         return .success

@@ -111,6 +111,9 @@ struct ServersCommand: AsyncParsableCommand {
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            if dryRun, try await !client.call(API.servers).servers.contains(where: { $0.name == name }) {
+                throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer)
+            }
             guard try propose(in: connection.dialogue) else { return .success }
             let answer = try await client.request(API.rejoinServer(name))
             try print(answer) { () throws(ToolError) in

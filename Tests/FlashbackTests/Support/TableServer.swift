@@ -20,6 +20,7 @@ final class TableServer: ServerStandIn, @unchecked Sendable {  // Only the threa
     /// The row whose update a unique key refuses, and the row that another session has locked.
     var refusedID: Int?
     var lockedID: Int?
+    var isReadOnly = false
     /// The connection is lost after this number of statements.
     var maxStatements = Int.max
     private(set) var statements: [String] = []
@@ -61,6 +62,7 @@ final class TableServer: ServerStandIn, @unchecked Sendable {  // Only the threa
         // A version comment has a number, too.
         let numbers: [Int] = text.prefix { $0 != "/" }.split { !$0.isNumber }.compactMap { Int($0) }
         if text.hasPrefix("SELECT `id`") { return select(numbers, locks: text.contains("FOR UPDATE")) }
+        if text.hasPrefix("SELECT @@GLOBAL.read_only") { return Self.rows([isReadOnly ? ["1", "1"] : ["0", "0"]]) }
         if text.hasPrefix("SELECT") || text.hasPrefix("SHOW") {
             return Self.rows(Self.fixedAnswers.first { text.hasPrefix($0.key) }?.value ?? [])
         }

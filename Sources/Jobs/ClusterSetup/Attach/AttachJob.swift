@@ -24,6 +24,7 @@ package struct AttachJob: PlannedJob {
     }
 
     private let session: MySQLSession
+    private let client: AdminClient
     private let attachment: Attachment
     private let user: String
     private let readPassword: () throws(ToolError) -> String
@@ -50,6 +51,7 @@ package struct AttachJob: PlannedJob {
         for warning in attachment.warnings(host: address) { dialogue.warn(warning) }
         try await Self.checkLoss(attachment, client, dialogue)
         self.session = session
+        self.client = client
         self.attachment = attachment
         self.user = user
         self.readPassword = readPassword
@@ -61,11 +63,18 @@ package struct AttachJob: PlannedJob {
             try dialogue.print(result: result(source: nil)) { shownStatements.map { $0 + ";\n" }.joined() }
             return false
         }
-        guard dialogue.canAsk, !dialogue.isConfirmed else { return true }
+        guard dialogue.asks else { return true }
         return try dialogue.allows(shownStatements.map { "\(session.endpoint): \($0)" }, warnings: [])
     }
 
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
+        if dialogue.asks {
+            // A failover may have made it the primary.
+            let current = try await AttachJob(session.connection, client, user: user, dialogue: dialogue, readPassword: readPassword)
+            guard current.attachment.getsOnlySettings == attachment.getsOnlySettings else {
+                throw ToolError(.failure, "nothing was changed: the server has another role now", hint: "run the command again")
+            }
+        }
         try runStatements(dialogue)
         let source = attachment.getsOnlySettings ? nil : try await waitUntilReplicating()
         try dialogue.print(result: result(source: source)) {

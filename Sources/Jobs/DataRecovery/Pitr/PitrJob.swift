@@ -88,7 +88,16 @@ package struct PitrJob: PlannedJob {
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
         guard let replay else { return }
         // A load may have begun while the user read the plan.
-        if dialogue.canAsk { try plan.server.check(ServerSessions(of: mysql.connection)) }
+        if dialogue.hasTerminal {
+            try plan.server.check(ServerSessions(of: mysql.connection))
+            // The applier of an interrupted run may still add transactions of the log.
+            guard
+                try mysql.gtids().subtracting(plan.server.facts.executed).isEmpty
+                    || plan.server.facts.channels.contains(where: \.isApplying)
+            else {
+                throw .refusal("it has got transactions since the plan was made", "run the command again")
+            }
+        }
         var report = report
         report.executedGTIDSet = try await recover(from: replay.node, dialogue).compactText
         report.events = events

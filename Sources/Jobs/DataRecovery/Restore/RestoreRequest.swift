@@ -90,13 +90,16 @@ package struct RestoreRequest {
     }
 
     /// Finds out before the long load whether the file can be written, and removes what a killed command has left of it.
-    package func checkDump() throws(ToolError) {
+    /// A dry run removes nothing.
+    package func checkDump(isDryRun: Bool) throws(ToolError) {
         guard let path = dump else { return }
         let file = URL(filePath: path)
         let folder = file.deletingLastPathComponent().path
         try checkIsOutsideOfBackup(folder)
         for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        where name.wholeMatch(of: /(.*)\.[0-9a-z]{11,13}\.tmp/)?.1 == file.lastPathComponent[...] { unlink("\(folder)/\(name)") }
+        where !isDryRun && name.wholeMatch(of: /(.*)\.[0-9a-z]{11,13}\.tmp/)?.1 == file.lastPathComponent[...] {
+            unlink("\(folder)/\(name)")
+        }
         _ = try OutputFile.mode(replacing: path, inputs: backup.map { [$0] } ?? [])
         _ = try OutputFile(path: path)
     }

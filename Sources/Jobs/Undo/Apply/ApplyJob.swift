@@ -65,13 +65,16 @@ struct ApplyJob: PlannedJob {
             return false
         }
         // No log level hides this before a question.
-        if undo.selectsEverything, dialogue.canAsk, !dialogue.isConfirmed {
+        if undo.selectsEverything, dialogue.asks {
             logLine(.error, "there is no filter, so all row changes in the inputs are undone; --gtid selects some, and --repair lists them")
         }
+        // An open transaction would block changes of its tables until the answer.
+        if dialogue.asks { try target.query("COMMIT") }
         return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) at \(target.name)", needsYes: false)
     }
 
     func perform(in dialogue: Dialogue) throws(ToolError) {
+        if dialogue.asks, target.isLogged { try target.checkIsPrimary() }
         report(try undoTransactions(isDryRun: false), "have been undone at \(target.name)")
     }
 

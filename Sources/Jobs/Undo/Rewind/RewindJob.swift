@@ -40,10 +40,17 @@ struct RewindJob {
     /// - Returns: nil if everything is undone, or a dry run has found no obstacle.
     /// - Throws: errors after which the same command may succeed; `failure` if the user declines.
     mutating func run(_ inputs: [String], in dialogue: Dialogue) throws(ToolError) -> RewindRefusal? {
-        let planned: (work: Work, grants: Grants)
+        let original = undo
+        var planned: (work: Work, grants: Grants)
         do { planned = try makePlan(inputs) } catch { return try refusal(for: error) }
         guard try dialogue.allows("Rewinds \(target.name): \(planned.work.text)", needsYes: false) else { return nil }
-        do { try perform(planned.work, planned.grants) } catch { return try refusal(for: error) }
+        do {
+            if dialogue.asks {
+                undo = original
+                planned = try makePlan(inputs)
+            }
+            try perform(planned.work, planned.grants)
+        } catch { return try refusal(for: error) }
         return nil
     }
 

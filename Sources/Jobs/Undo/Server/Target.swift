@@ -11,6 +11,8 @@ final class Target {
     let name: String
     /// The database for the progress of ``RunProgress``.
     let progressDatabase: String
+    /// Whether changes are written to the server's binary log.
+    let isLogged: Bool
     /// The server's limit for one statement.
     private(set) var maxStatementBytes = 0
     /// The tables as ``schema(_:logLine:)`` has read them.
@@ -38,6 +40,7 @@ final class Target {
         _ text: String, uuid: String? = nil, passwordFile: String?, isLogged: Bool = true, writerZone: WriterZone?,
         logLine: (String) -> Void
     ) throws(ToolError) {
+        self.isLogged = isLogged
         progressDatabase = isLogged ? RunProgress.database : RunProgress.localDatabase
         let profile = SessionProfile.changingRows(isLogged: isLogged)
         do throws(ClientError) {
