@@ -34,10 +34,10 @@ extension IntegrationTests {
             return site
         }
 
-        private static func fence(port: Int) async throws -> ServerTask.Outcome {
+        private static func fence(port: Int, reserve: ConnectionReserve? = nil) async throws -> ServerTask.Outcome {
             let target = ServerTarget(
                 name: "db1", url: try MySQLURL(parsing: "mysql://kingbus@127.0.0.1:\(port)?ssl-mode=disabled"), password: SecretBytes([]),
-                tools: ServerTools(folder: "", logger: Logger(label: "fence")), isCurrent: { true })
+                tools: ServerTools(folder: "", logger: Logger(label: "fence")), isCurrent: { true }, reserve: reserve)
             return await withCheckedContinuation { continuation in
                 Thread.detachNewThread { continuation.resume(returning: ServerTask.fence.perform(at: target)) }
             }
@@ -90,6 +90,19 @@ extension IntegrationTests {
                 #expect(try await Self.fence(port: server.port).failure == nil)
             }
             #expect(clients.reported.isEmpty)
+        }
+
+        @Test("one connection in reserve is enough for a single CREATE USER")
+        func smallReserve() async throws {
+            let server = try await Self.formerPrimary().primary
+            let connection = try MySQLConnection(to: MySQLURL(parsing: "mysql://kingbus@127.0.0.1:\(server.port)"), password: nil)
+            let reserve = ConnectionReserve()
+            reserve.renew(with: connection, try ObservedServer(of: connection))
+            async let statement = server.query("CREATE USER late")
+            try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
+            let outcome = try await Self.fence(port: server.port, reserve: reserve)
+            let answer = try? await statement
+            #expect(outcome.failure == nil && outcome.expendable.count == 1 && answer == nil)
         }
 
         @Test("a primary that stood still loses no reported commit, and comes back by itself")

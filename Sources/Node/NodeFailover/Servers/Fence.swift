@@ -41,7 +41,7 @@ struct Fence {
     ///
     /// - Parameter unreported: see ``close(unreported:)``.
     static func run(at target: ServerTarget, unreported: inout GTIDSet) throws(ServerTaskError) {
-        let session = try connect(to: target)
+        var session = try connect(to: target)
         try session.takeLock()
         let sessions = try session.run("SHOW PROCESSLIST")
         let limit = try session.raiseConnectionLimit(for: sessions.rows.count)
@@ -49,7 +49,17 @@ struct Fence {
             if let limit { _ = try? session.run("SET GLOBAL max_connections = \(limit)") }
             session.releaseLock()
         }
-        var fence = try Fence(in: session)
+        var fence: Fence
+        do throws(ServerTaskError) { fence = try Fence(in: session) } catch {
+            // Steps 2 and 3 need only one connection. Logins work again after them, unless the next CREATE USER is faster.
+            try session.keepOutClients(besides: [], unreported: &unreported)
+            guard sessions.isAwaitingACK else { throw error }
+            let end = try session.binlogEnd()
+            try session.disconnectClients(besides: [], unreported: &unreported)
+            try session.acknowledge(end)
+            session = try ServerSession(changing: target)
+            fence = try Fence(in: session)
+        }
         try fence.close(unreported: &unreported)
     }
 
