@@ -26,7 +26,7 @@ copy_sources() {
 }
 
 # begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder, and
-# flags to its options of swift build. A build that has tests stays optimised, because a change would compile all of them again.
+# flags to its options of swift build. A demo after the tests keeps their settings, because a change would compile all modules again.
 begin_build() {
     local sources=$cache/sources
     scratch=$cache/build
@@ -41,7 +41,10 @@ begin_build() {
     fi
     copy_sources "$sources"
     unset KINGBUS_OPTIMISED KINGBUS_STRICT
-    if [ "$1" = tests ] || [ -e "$scratch/debug/kingbusPackageTests.xctest" ]; then export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1; fi
+    # A demo is strict only if this compiler has built these sources for the tests. So no warning can stop it.
+    local bundle=$scratch/debug/kingbusPackageTests.xctest newer=yes
+    [ ! -e "$bundle" ] || newer=$(find -L "$sources/Sources" "$(command -v swift)" -cnewer "$bundle" -print -quit)
+    if [ "$1" = tests ] || [ -z "$newer" ]; then export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1; fi
     if [ "$1" = tests ] && [ -n "${KINGBUS_LONG:-}" ]; then KINGBUS_OPTIMISED=all; fi
     # Whole modules without debug information take half of the processor time of swift build's defaults. A separate job for a module's interface
     # would read all of its files a second time. Without the check of imports, a module could use any other that happens to be built already.
