@@ -155,7 +155,8 @@ extension IntegrationTests {
             try await servers[0].execute("STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0; START REPLICA")
             try await eventually("the hint") {
                 try await Command.run(try Repository.program("kingbus-ctl"), ["status", "--admin", "http://\(address(adminPort))"])
-                    .text.split(whereSeparator: \.isWhitespace).joined(separator: " ").contains("Run kingbus-ctl attach mysql://root@")
+                    .text.split(whereSeparator: \.isWhitespace).joined(separator: " ").contains(
+                        "Run kingbus-ctl attach \(host == "::1" ? "'" : "")mysql://root@")
             }
             try await control("attach", url(servers[0]), "--run", "--replica-password-file", password)
             try await servers[1].execute("INSERT INTO shop.t VALUES (1)")
