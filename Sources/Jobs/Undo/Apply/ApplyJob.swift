@@ -68,8 +68,8 @@ struct ApplyJob: PlannedJob {
         if undo.selectsEverything, dialogue.asks {
             logLine(.error, "there is no filter, so all row changes in the inputs are undone; --gtid selects some, and --repair lists them")
         }
-        // An open transaction would block changes of its tables until the answer.
-        if dialogue.asks { try target.query("COMMIT") }
+        // The plan has only read, but its open transaction would block changes of the tables until the answer.
+        if dialogue.asks { try target.query("ROLLBACK") }
         return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) at \(target.name)", needsYes: false)
     }
 
