@@ -4,13 +4,19 @@ import Glibc
 final class RealFile: File {
     let path: String
     let descriptor: Int32
+    private let isLock: Bool
 
-    init(path: String, descriptor: Int32) {
+    init(path: String, descriptor: Int32, isLock: Bool = false) {
+        self.isLock = isLock
         self.path = path
         self.descriptor = descriptor
     }
 
-    deinit { close(descriptor) }
+    deinit {
+        // A child process that is just being started has a copy of the descriptor, and would keep the lock.
+        if isLock { flock(descriptor, LOCK_UN) }
+        close(descriptor)
+    }
 
     func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(LogError) -> Int {
         let count = retryingInterrupts { pread(descriptor, buffer.baseAddress, buffer.count, off_t(offset)) }

@@ -36,7 +36,7 @@ package struct RealFileSystem: FileSystem {
     private static let temporaryFiles = Atomic<UInt64>(0)
 
     package func lock(_ path: String) throws(LogError) -> any File {
-        let file = RealFile(path: path, descriptor: try descriptor(path, O_RDWR | O_CREAT))
+        let file = RealFile(path: path, descriptor: try descriptor(path, O_RDWR | O_CREAT), isLock: true)
         guard retryingInterrupts({ flock(file.descriptor, LOCK_EX | LOCK_NB) }) == 0 else {
             guard errno == EWOULDBLOCK else { throw systemError("cannot be locked", path) }
             let holder = String(
