@@ -134,11 +134,17 @@ extension IntegrationTests {
             #expect(try await clients.missing(in: "safe.t", at: site[site.waitForPrimary(otherThan: former)]) == [])
         }
 
-        @Test("a former primary is fenced although a CREATE USER waits there, and nobody can log in", .needsNamespaces)
+        @Test(
+            "a former primary is fenced although a CREATE USER waits there, and nobody can log in", .needsNamespaces,
+            .enabled(if: isLongRun))
         func lockedOut() async throws {
             let site = try await Site.onHosts()
             let former = site["db1"]
             try await site.waitForConnections(to: "db1")
+            // A login is counted before it is in the reserve. It is there once its node has begun the next one.
+            let sessions = "FROM information_schema.processlist WHERE user = 'kingbus'"
+            let newest = try await former.value("SELECT MAX(id) \(sessions)")
+            try await eventually("the next logins") { try await former.value("SELECT COUNT(*) > 3 \(sessions) AND id > \(newest)") == "1" }
             try await site.silenceHost(of: "db1")
             // A job that makes one account after the other.
             let job = Task {
