@@ -40,10 +40,10 @@ struct OpenAPISchemas {
         return .object(members)
     }
 
-    /// `64MiB`, `1GB`, `512`. See `QuantityText.bytes`.
-    private static let bytePattern = "^([0-9]{1,18}[Bb]?|[0-9]{1,7}[KMGTkmgt][Ii]?[Bb])$"
-    /// `12h`, `1d12h`. The node also accepts longer names of the units.
-    private static let agePattern = "^([0-9]{1,3}w)?([0-9]{1,4}d)?([0-9]{1,6}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?$"
+    /// `64MiB`, `1GB`, `100Gi`, `1.5 T`, `512`. See `QuantityText.bytes`.
+    private static let bytePattern = "^([0-9]{1,18}[Bb]?|[0-9]{1,7}([.][0-9]+)? ?([KMGTkmgt]([Ii]?[Bb]|[Ii])|[KMGTkgt]))$"
+    /// `12h`, `1d12h`, `1.5h`. The node also accepts longer names of the units.
+    private static let agePattern = "^(([0-9]{1,3}w)?([0-9]{1,4}d)?([0-9]{1,6}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?|[0-9]{1,3}[.][0-9]+[wdhm])$"
 
     /// A number, or a text with a unit.
     private static func amount(pattern: String) -> JSONValue {

@@ -109,9 +109,9 @@ import Testing
             ),
             (
                 RetentionChange.self,
-                #"{"retain_age":{\#(amount)"^([0-9]{1,3}w)?([0-9]{1,4}d)?([0-9]{1,6}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?$",\#(nullable),"#
-                    + #""retain_bytes":{\#(amount)"^([0-9]{1,18}[Bb]?|[0-9]{1,7}[KMGTkmgt][Ii]?[Bb])$",\#(nullable),"#
-                    + #""segment_size":{\#(amount)"^([0-9]{1,18}[Bb]?|[0-9]{1,7}[KMGTkmgt][Ii]?[Bb])$",\#(nullable)},"required":[],"type":"object"}"#
+                #"{"retain_age":{\#(amount)"^(([0-9]{1,3}w)?([0-9]{1,4}d)?([0-9]{1,6}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?|[0-9]{1,3}[.][0-9]+[wdhm])$",\#(nullable),"#
+                    + #""retain_bytes":{\#(amount)"^([0-9]{1,18}[Bb]?|[0-9]{1,7}([.][0-9]+)? ?([KMGTkmgt]([Ii]?[Bb]|[Ii])|[KMGTkgt]))$",\#(nullable),"#
+                    + #""segment_size":{\#(amount)"^([0-9]{1,18}[Bb]?|[0-9]{1,7}([.][0-9]+)? ?([KMGTkmgt]([Ii]?[Bb]|[Ii])|[KMGTkgt]))$",\#(nullable)},"required":[],"type":"object"}"#
             ),
             (
                 UpstreamChange.self,
@@ -153,13 +153,13 @@ import Testing
 
     @Test func `the node accepts every size and age that matches its pattern`() throws {
         let (size, age) = (try pattern(of: ByteAmount.self), try pattern(of: AgeAmount.self))
-        for text in ["0", "512", "999999999999999999", "64MiB", "1gb", "9999999TiB", "7B"] {
+        for text in ["0", "512", "999999999999999999", "64MiB", "1gb", "9999999TiB", "7B", "5K", "100Gi", "1.5 TiB"] {
             #expect(text.wholeMatch(of: size) != nil && QuantityText.bytes(text) != nil, "\(text)")
         }
-        for text in ["7d", "1d12h", "90s", "999w9999d999999h9999999m999999999s"] {
+        for text in ["7d", "1d12h", "90s", "1.5h", "999w9999d999999h9999999m999999999s"] {
             #expect(text.wholeMatch(of: age) != nil && QuantityText.seconds(text) != nil, "\(text)")
         }
-        for text in ["-1", "1.5GiB", "many", "5K", "1 GiB x"] { #expect(text.wholeMatch(of: size) == nil, "\(text)") }
+        for text in ["-1", "1.5", "many", "5m", "1 GiB x"] { #expect(text.wholeMatch(of: size) == nil, "\(text)") }
         for text in ["7", "-1d", "12h1d"] { #expect(text.wholeMatch(of: age) == nil, "\(text)") }
     }
 }
