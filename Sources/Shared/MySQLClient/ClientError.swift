@@ -30,8 +30,11 @@ package struct ClientError: Error, Hashable, Sendable {
     /// The reason, as a phrase.
     package var reason: String
     package var hint: String?
+    /// Whether a node has refused the login because the client has no certificate. It has not checked the password.
+    package var needsCertificate: Bool
 
-    package init(_ code: Code, at endpoint: String, _ reason: String, hint: String? = nil) {
+    package init(_ code: Code, at endpoint: String, _ reason: String, hint: String? = nil, needsCertificate: Bool = false) {
+        self.needsCertificate = needsCertificate
         self.code = code
         self.endpoint = endpoint
         self.reason = reason

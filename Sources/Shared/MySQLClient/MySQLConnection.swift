@@ -273,7 +273,8 @@ package final class MySQLConnection {
         case .refused(.accessDenied):
             ClientError(
                 .refused(.accessDenied), at: endpoint, "the server refuses the login of '\(url.user)': \(failure.reason)",
-                hint: "check the user and the password (--password-file, MYSQL_PWD or ~/.my.cnf)")
+                hint: "check the user and the password (--password-file, MYSQL_PWD or ~/.my.cnf)",
+                needsCertificate: failure.needsCertificate)
         case .refused(let code): ClientError(.refused(code), at: endpoint, "the server refuses the connection: \(failure.reason)")
         case .tlsUnavailable:
             ClientError(.tls, at: endpoint, failure.reason, hint: "enable TLS on the server, or use ssl-mode=disabled in a trusted network")

@@ -1,6 +1,7 @@
 import Common
-import MySQLWire
 import Testing
+
+@testable import MySQLWire
 
 /// State, input → action, state.
 @Suite struct ServerHandshakeTests {
@@ -246,8 +247,16 @@ import Testing
         case .reject(_, let error):
             #expect(!hasCertificate && !server.hasCheckedPassword)
             #expect(error.message == "Access denied for user 'repl'@'10.0.0.9': this server requires a client certificate")
+            #expect(error.code == .accessDenied && error.sqlState == "28K01")
         default: Issue.record("the login did not end")
         }
+    }
+
+    @Test func `a client knows of a missing certificate by the state, and at an older node by the text`() {
+        #expect(HandshakeFailure(ErrorPacket(code: .accessDenied, sqlState: "28K01", message: "another wording")).needsCertificate)
+        let older = "Access denied for user 'repl'@'10.0.0.9': this server requires a client certificate"
+        #expect(HandshakeFailure(ErrorPacket(.accessDenied, older)).needsCertificate)
+        #expect(!HandshakeFailure(ErrorPacket(.accessDenied, "Access denied for user 'repl'@'10.0.0.9'")).needsCertificate)
     }
 
     @Test("a truncated response is a bad handshake at every length")

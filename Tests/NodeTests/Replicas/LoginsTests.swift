@@ -136,7 +136,7 @@ import Testing
             }
             func files(_ name: String) -> String { "required&ssl-cert=\(folder)/\(name)-cert&ssl-key=\(folder)/\(name)-key" }
             #expect(try await logIn(files("own")) == nil)
-            #expect(try await logIn("required")?.description.contains("requires a client certificate") == true)
+            #expect(try await logIn("required")?.needsCertificate == true)
             #expect(try await logIn("disabled")?.description.contains("insecure transport") == true)
             #expect(try await logIn(files("foreign")) != nil)
             while !service.refusals.all().contains(where: { $0.reason.contains("--mysql-tls-ca") }) {

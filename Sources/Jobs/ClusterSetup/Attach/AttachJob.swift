@@ -173,7 +173,7 @@ package struct AttachJob: PlannedJob {
             } catch {
                 guard case .refused(.accessDenied) = error.code else { continue }
                 // The server may have a certificate, but this command has none.
-                if error.reason.contains(ServerHandshake.missingCertificateReason) {
+                if error.needsCertificate {
                     dialogue.warn(
                         "the password of '\(user)' is not checked first, because \(node) requires a client certificate;"
                             + " the server needs SOURCE_SSL_CERT and SOURCE_SSL_KEY")

@@ -149,7 +149,7 @@ struct PitrNodes {
         var result = ToolError(server: error)
         guard case .refused(.accessDenied) = error.code else { return result }
         result.hint =
-            error.reason.contains(ServerHandshake.missingCertificateReason)
+            error.needsCertificate
             ? "this command has no client certificate; use a bounded login by hand, as docs/pitr.md shows"
             : "give the cluster's user with --replica-user, and its password with --replica-password-file; nodes before release 0.5.0"
                 + " refuse all bounded logins"

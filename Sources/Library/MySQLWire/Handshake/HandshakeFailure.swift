@@ -22,6 +22,11 @@ public struct HandshakeFailure: Error, Hashable, Sendable {
     public var code: Code
     /// What happened, as a phrase without secrets.
     public var reason: String
+    /// Whether a node has refused the login because the client has no certificate.
+    package private(set) var needsCertificate: Bool = false
+
+    /// The SQL state of that refusal. Its class and the error's number are those of any refused login, because other clients decide by them.
+    static let missingCertificateState = "28K01"
 
     public init(_ code: Code, _ reason: String) {
         self.code = code
@@ -34,6 +39,9 @@ public struct HandshakeFailure: Error, Hashable, Sendable {
 
     init(_ packet: ErrorPacket) {
         self.init(.refused(packet.code), "\(packet.message) (error \(packet.code.rawValue))")
+        // Fallback for nodes before 0.7.0, which send only the text.
+        needsCertificate =
+            packet.sqlState == Self.missingCertificateState || packet.message.hasSuffix(": this server requires a client certificate")
     }
 }
 

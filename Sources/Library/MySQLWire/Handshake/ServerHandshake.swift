@@ -86,9 +86,6 @@ public struct ServerHandshake: Sendable {
     /// The client's description of itself.
     public private(set) var attributes: [HandshakeResponse.Attribute] = []
 
-    /// The end of the error for a client without a certificate. Clients recognise it, also at older nodes, so it must not change.
-    package static let missingCertificateReason = "this server requires a client certificate"
-
     /// The plugin that MariaDB's clients name if they do not know the greeting's. They know mysql_native_password.
     private static let mariaDBDummyPlugin = "dummy_fallback_auth"
 
@@ -193,7 +190,9 @@ public struct ServerHandshake: Sendable {
             return reject(.wrongCompressionLevel, "Invalid zstd compression level for algorithm 'zstd'.")
         }
         if configuration.requiresCertificate, !hasCertificate {
-            return reject(.accessDenied, "Access denied for \(account): \(Self.missingCertificateReason)")
+            // The tools of release 0.6.0 recognise the end of the text.
+            let message = "Access denied for \(account): this server requires a client certificate"
+            return reject(ErrorPacket(code: .accessDenied, sqlState: HandshakeFailure.missingCertificateState, message: message))
         }
         verifiers = lookup(user)
         ownVerifierCount = verifiers.count
@@ -291,9 +290,10 @@ public struct ServerHandshake: Sendable {
     /// The user as in MySQL's messages.
     private var account: String { "user '\(user.prefix(96))'@'\(host)'" }
 
-    private mutating func reject(_ code: ErrorCode, _ message: String) -> Action {
+    private mutating func reject(_ code: ErrorCode, _ message: String) -> Action { reject(ErrorPacket(code, message)) }
+
+    private mutating func reject(_ packet: ErrorPacket) -> Action {
         state = .failed
-        let packet = ErrorPacket(code, message)
         return .reject(packet.encoded(for: clientCapabilities), packet)
     }
 }
