@@ -105,11 +105,7 @@ extension UndoJob {
                 "it describes the beginning of the inputs, but these transactions have no GTIDs, and are in \(path)",
                 hint: "select them with --thread, --where or times, and add --yes")
         }
-        var input = path
-        if !inputs.contains(path), var url = inputs.lazy.filter(MySQLURL.isURL).compactMap({ try? MySQLURL(parsing: $0) }).first {
-            url.path = String(path.split(separator: "/").last ?? "")
-            input = url.withoutPassword
-        }
+        let input = ServerInput.argument(forFile: path, of: inputs)
         undo.transactions = TransactionFilter()
         (undo.startPosition, undo.stopPosition) = (start, stop)
         let threads = undo.rows.threads.isEmpty ? choice.threads.sorted() : []

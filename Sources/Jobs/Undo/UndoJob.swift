@@ -76,7 +76,7 @@ package struct UndoJob {
     /// The work with the definitions of tables, for one examination of the inputs.
     func prepared(_ undo: UndoEngine, for server: Target?) throws(ToolError) -> UndoEngine {
         var undo = undo
-        undo.server = server
+        (undo.server, undo.targetLogin) = (server, server?.credentials)
         undo.schema = try server?.schema(undo.rewrite) { [logLevel = dialogue.logLevel] in
             LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
         }
@@ -148,12 +148,13 @@ package struct UndoJob {
     }
 
     private func rewind(_ target: TargetSettings) throws(ToolError) -> Outcome {
-        var rewind = try RewindJob(engine, logLine: logLine) { (isLogged) throws(ToolError) in
+        let rewind = try RewindJob(engine, inputs: inputs, logLine: logLine) { (isLogged) throws(ToolError) in
             let server = try connect(to: target, isLogged: isLogged)
             if let id = target.nodeSession { try server.checkSession(id) }
             return server
         }
-        guard let refusal = try rewind.run(inputs, in: dialogue) else { return .done }
+        if try rewind.propose(in: dialogue) { try rewind.perform(in: dialogue) }
+        guard let refusal = rewind.refusal else { return .done }
         if target.nodeSession != nil { writeToStandardError(refusal.record + "\n") }
         logLine(.error, refusal.text)
         return .irreversible

@@ -68,6 +68,19 @@ extension IntegrationTests {
             #expect(try await server.tableChecksums("fb") == before)
         }
 
+        @Test("a transaction that comes while the question waits is a reason to refuse")
+        func afterQuestion() async throws {
+            let server = try await MySQLServer.start("rewind", options: [])
+            try await server.execute(Self.user + Self.tables)
+            let surplus = try await Surplus(["UPDATE t SET n = 5"], at: server)
+            let arguments = ["--apply", "mysql://root@127.0.0.1:\(server.port)", "--rewind", "--disable-log-bin"] + surplus.arguments
+            let late = try await Dialogue.agree(to: (Repository.program("flashback"), arguments)) {
+                try await server.execute("INSERT INTO fb.nokey VALUES (2)")
+            }
+            #expect(late.status == .code(3), "\(late)")
+            #expect(try await server.value("SELECT SUM(n) FROM fb.t") == "20")
+        }
+
         @Test("a server with another server_uuid is not changed")
         func otherServer() async throws {
             let server = try await MySQLServer.start("rewind", options: [])

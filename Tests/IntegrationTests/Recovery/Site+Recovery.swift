@@ -133,6 +133,12 @@ extension Site {
         return try ChildProcess(executable, arguments, environment: Self.pitrEnvironment, standardError: folder.path("errors"))
     }
 
+    /// Runs a recovery at a terminal, and agrees to its question after something else has happened.
+    func pitr(_ options: [String], agreeingAfter meanwhile: () async throws -> Void) async throws -> (status: ExitStatus, text: String) {
+        let command = try cluster.controlCommand(pitrArguments(options + ["--run"], on: nil))
+        return try await Dialogue.agree(to: command, environment: Self.pitrEnvironment, after: meanwhile)
+    }
+
     var pitrErrors: String { folder.text("errors") }
 
     /// Runs a recovery, and expects that it brings the spare server to a moment.

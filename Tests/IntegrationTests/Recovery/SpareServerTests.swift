@@ -36,6 +36,10 @@ extension IntegrationTests {
             try await site.expectPitrRefusal("connection \(id) (root@", cut)
             try await site.spare.execute("KILL \(id)")
             try await eventually("the end of the load") { try await loader() == nil }
+
+            let late = try await site.pitr(cut) { try await site.spare.execute("INSERT INTO shop.gate VALUES (7)") }
+            #expect(late.status == .code(1) && late.text.contains("since the plan was made"), "\(late)")
+            try await site.restoreDump()
         }
 
         private func interruption(_ site: Site, _ cut: [String]) async throws {

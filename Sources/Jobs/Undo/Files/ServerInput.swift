@@ -50,6 +50,15 @@ struct ServerInput {
         return url.withoutPassword
     }
 
+    /// The input for reading one file of the inputs again. The path of a server's file has neither the user nor the options of its URL.
+    static func argument(forFile path: String, of inputs: [String]) -> String {
+        guard !inputs.contains(path), MySQLURL.isURL(path), let file = try? MySQLURL(parsing: path) else { return path }
+        let servers = inputs.lazy.filter(MySQLURL.isURL).compactMap { try? MySQLURL(parsing: $0) }
+        guard var url = servers.first(where: { ($0.host, $0.port) == (file.host, file.port) }) else { return path }
+        url.path = file.path
+        return url.withoutPassword
+    }
+
     /// How to read the earlier files; nil if there are none.
     var advice: String? {
         guard first > 0 else { return nil }

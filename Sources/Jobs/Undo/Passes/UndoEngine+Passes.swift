@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
 import MySQLClient
+import MySQLWire
 import Terminal
 
 /// The two passes over the inputs.
@@ -11,7 +12,7 @@ extension UndoEngine {
     func examine(_ inputs: [String]) throws(ToolError) -> (plan: Plan, verdict: Verdict) {
         // --old-schema and positions refer to the first file.
         guard inputs.count == 1, schema?.former == nil, startPosition == 0, stopPosition == nil,
-            var input = try ServerInput(inputs[0], selecting: transactions, passwordFile: passwordFile, known: server?.credentials)
+            var input = try ServerInput(inputs[0], selecting: transactions, passwordFile: passwordFile, known: targetLogin)
         else {
             var found = try examine(inputs, credentials: nil)
             let unlogged = try unloggedStatements(for: found.verdict)
@@ -46,8 +47,9 @@ extension UndoEngine {
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
         // The user is asked only once for the password of the server that is both input and target.
-        let readsTarget = server.map { server in inputs.allSatisfy { $0 == server.name || $0.hasPrefix("\(server.name)/") } } ?? false
-        inputOptions.credentials = readsTarget ? server?.credentials : credentials
+        let name = targetLogin?.url.withoutPassword
+        let readsTarget = name.map { name in inputs.allSatisfy { $0 == name || $0.hasPrefix("\(name)/") } } ?? false
+        inputOptions.credentials = readsTarget ? targetLogin : credentials
         inputOptions.archives = archives
         inputOptions.selection = transactions
         // Changes that are kept matter, too.

@@ -1,6 +1,7 @@
 import BinlogInput
 import Common
 import Glibc
+import MySQLClient
 import Terminal
 
 /// The selection of changes, and the passes over them. ``examine(_:)`` makes a plan, and each ``UndoMode`` has its own later passes.
@@ -41,6 +42,8 @@ package struct UndoEngine {
     package var stopPosition: UInt64?
     /// The server of `--apply` or `--verify`, which may have the files after the last input.
     var server: Target?
+    /// The login at the target, for inputs that are the same server.
+    var targetLogin: Credentials?
     /// With `--apply`: the runs that the target knows.
     var runs: [String: RunProgress.State] = [:]
     /// The names of the target's runs that have rows in ``UndoMemory``.

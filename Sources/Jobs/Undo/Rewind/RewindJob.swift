@@ -13,49 +13,64 @@ import Terminal
 /// 1. It rolls back the XA transactions that these transactions have left prepared. Their locks could block the next step.
 /// 2. It undoes the committed row changes, as `--apply` does.
 /// 3. It prepares the XA transactions again that were prepared earlier, and that these transactions have ended.
-struct RewindJob {
+final class RewindJob: PlannedJob {
     /// Nothing else writes there. So only a transaction without a session can hold a lock, and waiting for longer rarely helps.
     private static let lockWaitSeconds = 3
 
+    /// The selection as the command line has it.
+    private let selection: UndoEngine
+    private let inputs: [String]
     private var undo: UndoEngine
     private let target: Target
     private let connect: (_ isLogged: Bool) throws(ToolError) -> Target
     private let logLine: (LogLevel, String) -> Void
     /// The connection of the last statement.
     private var current: Target
+    /// Nil after a refusal.
+    private var planned: (work: Work, grants: Grants)?
+    /// Why the transactions cannot be undone, as the plan or the undoing has found; nil if nothing prevents it.
+    private(set) var refusal: RewindRefusal?
 
+    /// Checks the binlog, the tables and the privileges. It changes nothing.
+    ///
     /// - Parameter connect: opens a connection to the server.
+    /// - Throws: errors after which the same command may succeed.
     init(
-        _ undo: UndoEngine, logLine: @escaping (LogLevel, String) -> Void, connect: @escaping (_ isLogged: Bool) throws(ToolError) -> Target
+        _ undo: UndoEngine, inputs: [String], logLine: @escaping (LogLevel, String) -> Void,
+        connect: @escaping (_ isLogged: Bool) throws(ToolError) -> Target
     ) throws(ToolError) {
-        self.undo = undo
+        (selection, self.undo, self.inputs) = (undo, undo, inputs)
         self.connect = connect
         self.logLine = logLine
         target = try connect(false)
         current = target
+        do { planned = try makePlan() } catch { refusal = try refusal(for: error) }
     }
 
-    /// Checks, asks on a terminal, and undoes. A dry run ends after the checks.
+    func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard let planned else { return false }
+        return try dialogue.allows("Rewinds \(target.name): \(planned.work.text)", needsYes: false)
+    }
+
+    /// Undoes the transactions, or sets ``refusal``.
     ///
-    /// - Returns: nil if everything is undone, or a dry run has found no obstacle.
-    /// - Throws: errors after which the same command may succeed; `failure` if the user declines.
-    mutating func run(_ inputs: [String], in dialogue: Dialogue) throws(ToolError) -> RewindRefusal? {
-        let original = undo
-        var planned: (work: Work, grants: Grants)
-        do { planned = try makePlan(inputs) } catch { return try refusal(for: error) }
-        guard try dialogue.allows("Rewinds \(target.name): \(planned.work.text)", needsYes: false) else { return nil }
+    /// - Throws: errors after which the same command may succeed.
+    func perform(in dialogue: Dialogue) throws(ToolError) {
+        guard let planned else { return }
         do {
-            if dialogue.asks {
-                undo = original
-                planned = try makePlan(inputs)
-            }
-            try perform(planned.work, planned.grants)
-        } catch { return try refusal(for: error) }
-        return nil
+            // The server may have got further transactions while the user read the plan.
+            let (work, grants) = dialogue.asks ? try makePlan() : planned
+            for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }
+            try undoRows(work)
+            for ended in work.plan.endedXA where try !target.isPrepared(ended.xid) { try prepareAgain(ended, grants) }
+            logLine(.notice, "the transactions are undone at \(target.name)")
+        } catch { refusal = try refusal(for: error) }
     }
 
-    private mutating func makePlan(_ inputs: [String]) throws -> (work: Work, grants: Grants) {
+    private func makePlan() throws -> (work: Work, grants: Grants) {
         try Self.prepareSession(of: target)
+        undo = selection
+        undo.targetLogin = target.credentials
         undo.schema = try target.schema(undo.rewrite) { [logLine] in logLine(.warning, $0) }
         let grants = try target.grants()
         // The plans for earlier XA transactions are of single files, which the server's binlog does not continue.
@@ -65,13 +80,6 @@ struct RewindJob {
         let work = try check(whole, inputs, grants)
         for ended in work.plan.endedXA { _ = try changes(of: ended, grants) }
         return (work, grants)
-    }
-
-    private mutating func perform(_ work: Work, _ grants: Grants) throws {
-        for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }
-        try undoRows(work)
-        for ended in work.plan.endedXA where try !target.isPrepared(ended.xid) { try prepareAgain(ended, grants) }
-        logLine(.notice, "the transactions are undone at \(target.name)")
     }
 
     private static func prepareSession(of target: Target) throws(ToolError) {
@@ -178,7 +186,7 @@ struct RewindJob {
     }
 
     /// The rollback is written to the binary log. If an XID is prepared twice in one file and not ended in between, MySQL does not start after a crash.
-    private mutating func rollBack(_ xid: String) throws {
+    private func rollBack(_ xid: String) throws {
         let session = try connect(true)
         current = session
         try Self.prepareSession(of: session)
@@ -199,7 +207,7 @@ struct RewindJob {
         backward.mode = .rewind(.preparedXA)
         backward.transactions.included = GTIDSet()
         backward.transactions.included?.insert(ended.gtid)
-        var plan = try examine(backward, [ended.path], grants)
+        var plan = try examine(backward, [ServerInput.argument(forFile: ended.path, of: inputs)], grants)
         // All later changes are undone before this plan is used.
         plan.keepsLaterRows = false
         let path = "\(undo.temporaryFolder)/flashback-xa-\(getpid()).binlog"
@@ -212,7 +220,7 @@ struct RewindJob {
 
     /// The transaction is written to the binary log. Otherwise MySQL would not log its XA COMMIT either, even as a primary. And after a crash, it
     /// would repeat the XA COMMIT or XA ROLLBACK that its binary log still has.
-    private mutating func prepareAgain(_ ended: Plan.EndedXA, _ grants: Grants) throws {
+    private func prepareAgain(_ ended: Plan.EndedXA, _ grants: Grants) throws {
         let work = try changes(of: ended, grants)
         // A session may keep the transaction that it has prepared until it ends. So each transaction has its own.
         let session = try connect(true)
