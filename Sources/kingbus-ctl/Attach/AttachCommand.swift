@@ -59,7 +59,8 @@ struct AttachCommand: CtlCommand {
         var dialogue = connection.dialogue
         (dialogue.isDryRun, dialogue.isConfirmed) = (isDryRun, yes)
         let mysql = try server.connect(logLevel: connection.logLevel)
-        let job = try await AttachJob(mysql, client, user: login.replicaUser, dialogue: dialogue) { () throws(ToolError) in
+        let job = try await AttachJob(mysql, client, user: login.replicaUser, isByHand: !isRun, dialogue: dialogue) {
+            () throws(ToolError) in
             try login.password(at: connection)
         }
         try await job.run(in: dialogue)

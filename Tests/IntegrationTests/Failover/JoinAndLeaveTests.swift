@@ -5,39 +5,9 @@ import Testing
 extension IntegrationTests {
     /// The way in, the replacement of a server, and the way out, with servers that have no plugins and replicate from each other.
     @Suite("Joining and leaving", .serialized) struct JoiningAndLeaving {
-        private static let options = ["--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
-        private static let replicaUser = MySQLServer.Account(name: "plain")
-
-        /// db1 is the primary of db2. The nodes are not started yet.
-        private func plainSite(nodes: Int, flags: [String] = []) async throws -> Site {
-            let site = try await Site([("db1", Self.options), ("db2", Self.options)], nodes: nodes, as: Site.failoverAccount, flags: flags)
-            try await site.primary.execute(
-                """
-                CREATE USER kingbus IDENTIFIED BY '\(site.account.password)'; \(Site.failoverGrants);
-                GRANT RELOAD, BACKUP_ADMIN, CLONE_ADMIN ON *.* TO kingbus;
-                CREATE USER plain IDENTIFIED BY '\(Self.replicaUser.password)'; GRANT REPLICATION SLAVE ON *.* TO plain;
-                CREATE USER app IDENTIFIED BY ''; CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY, n INT); GRANT ALL ON safe.* TO app
-                """)
-            try await site["db2"].replicate(fromPort: site.primary.port, as: Self.replicaUser)
-            try await site["db2"].execute("SET PERSIST read_only = ON")
-            try await site.settleReplicas()
-            return site
-        }
-
         /// Runs kingbus-ctl with a configuration folder of its own.
         private func run(_ site: Site, _ arguments: String...) async throws -> CommandResult {
             try await site.cluster.tryControl(arguments, environment: ["XDG_CONFIG_HOME": site.folder.path("config"), "MYSQL_PWD": ""])
-        }
-
-        /// `skip_replica_start` shows how the server was last started, so only its saved value counts.
-        private func settings(of server: MySQLServer) async throws -> [[String]] {
-            try await server.query(
-                """
-                SELECT * FROM performance_schema.global_variables WHERE variable_name NOT RLIKE '^gtid_|^skip_.*_start' ORDER BY 1;
-                SELECT * FROM performance_schema.persisted_variables ORDER BY 1; SELECT * FROM mysql.plugin;
-                SELECT * FROM performance_schema.replication_connection_configuration;
-                SELECT * FROM performance_schema.replication_asynchronous_connection_failover
-                """)
         }
 
         /// Kills a command a little later each time, until it succeeds.
@@ -86,7 +56,7 @@ extension IntegrationTests {
 
         @Test("a trial only listens beside a semi-synchronous replica, and after a failover and back, leave restores everything")
         func inAndOut() async throws {
-            let site = try await plainSite(nodes: 3)
+            let site = try await Site.plain(nodes: 3)
             try await site["db2"].execute(
                 "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'; SET GLOBAL rpl_semi_sync_replica_enabled = ON; STOP REPLICA; START REPLICA"
             )
@@ -95,7 +65,7 @@ extension IntegrationTests {
             let clients = "SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients'"
             try await eventually("a semi-synchronous replica") { try await site.primary.value(clients) == "1" }
             try await site.primary.execute("SET PERSIST rpl_semi_sync_source_timeout = 600000, rpl_semi_sync_source_enabled = ON")
-            let before = [try await settings(of: site["db1"]), try await settings(of: site["db2"])]
+            let before = [try await site["db1"].settings(), try await site["db2"].settings()]
             try await site.cluster.startAll()
             try await site.waitUntilCommitted()
             try await site.insist("status") { $0.contains("only listens") }
@@ -103,6 +73,8 @@ extension IntegrationTests {
 
             let file = try await apply(site)
             #expect(try await site.primary.query("SHOW REPLICA STATUS").isEmpty)
+            #expect(try await run(site, "servers", "rejoin", "db2", "--dry-run").status == .code(0))
+            #expect(try await run(site, "servers", "rejoin", "db9", "--dry-run", "-o", "json").errors.contains("unknown_server"))
             let writers = site.failoverClients()
             try await writers.write {
                 try await site.change(to: "db2")
@@ -123,20 +95,20 @@ extension IntegrationTests {
             try await site["db2"].execute("STOP REPLICA")
             #expect(try await run(site, "leave", "--dry-run", "-o", "json").errors.contains("not_replicating"))
             try await site["db2"].execute("START REPLICA")
-            let password = try site.folder.writePrivate(Self.replicaUser.password, to: "replica")
+            let password = try site.folder.writePrivate(Site.plainReplicaUser.password, to: "replica")
             try await site.insist("leave", "--yes", "--replica-password-file", password)
             await site.cluster.kill(site.cluster.nodes.map(\.name))
             try await site.primary.execute("INSERT INTO safe.t VALUES (-1, 0)")
             try await site.settleReplicas()
             for (server, former) in zip(site.servers, before) {
-                let now = try await settings(of: server)
-                #expect(Set(now).symmetricDifference(former) == [], "\(server.name)")
+                let now = try await server.settings()
+                #expect(now.symmetricDifference(former) == [], "\(server.name)")
             }
         }
 
         @Test("the successor of a dead primary is refused with old data, and takes its place with a copy")
         func successor() async throws {
-            let site = try await plainSite(nodes: 1)
+            let site = try await Site.plain(nodes: 1)
             try await site.cluster.startAll()
             _ = try await apply(site)
             let (backup, dead) = (try await site.primary.executedGTIDSet(), site.primary)
@@ -146,11 +118,14 @@ extension IntegrationTests {
             await dead.kill()
             try await site.insist("failover", "--force", "--to", "db2")
 
-            let new = try await MySQLServer.start("new", options: Self.options + ["--server-id=\(dead.serverID)"])
+            let new = try await MySQLServer.start("new", options: Site.plainOptions + ["--server-id=\(dead.serverID)"])
             try await new.execute("SET sql_log_bin = 0; CREATE DATABASE old; SET GLOBAL gtid_purged = '\(backup)'")
             let (root, url) = ("mysql://root@127.0.0.1:\(new.port)", "mysql://kingbus@127.0.0.1:\(new.port)")
-            let before = try await settings(of: new)
-            #expect(try await run(site, "attach", root, "--run").errors.contains("carry its server_id"))
+            let before = try await new.settings()
+            for (options, code): ([String], Int32) in [(["--run"], 1), (["--run", "--dry-run"], 1), ([], 0)] {
+                let result = try await site.cluster.tryControl(["attach", root] + options, environment: ["MYSQL_PWD": ""])
+                #expect(result.status == .code(code) && result.errors.contains("carry its server_id"), "\(options): \(result.errors)")
+            }
             try await site.insist("servers", "remove", "db1")
             #expect(try await run(site, "servers", "add", "db1", root, "--yes").errors.contains("carry its server_id"))
 
@@ -165,7 +140,7 @@ extension IntegrationTests {
             #expect(try await clone("db2").errors.contains("db2 is the primary"))
             #expect(try await clone("db1", "--dry-run").text.contains("DELETE its databases old"))
             #expect(try await clone("db1", "--log-level=error").status == .code(64))
-            #expect(try await settings(of: new) == before)
+            #expect(try await new.settings() == before)
 
             // Nothing supervises the server, so it ends after the copy.
             async let result = clone()
@@ -182,8 +157,8 @@ extension IntegrationTests {
 
         @Test("apply, a copy to a registered replica, and leave can be killed and repeated")
         func killed() async throws {
-            let site = try await plainSite(nodes: 1)
-            let (before, replica) = ([try await settings(of: site["db1"]), try await settings(of: site["db2"])], site["db2"])
+            let site = try await Site.plain(nodes: 1)
+            let (before, replica) = ([try await site["db1"].settings(), try await site["db2"].settings()], site["db2"])
             try await site.cluster.startAll()
             try await killAndRepeat(site, "apply", try writeFile(site), "--yes")
             try await site.settleServers()
@@ -209,10 +184,11 @@ extension IntegrationTests {
             try await site.expectEqualServers()
 
             try await killAndRepeat(
-                site, "leave", "--yes", "--replica-password-file", try site.folder.writePrivate(Self.replicaUser.password, to: "replica"))
+                site, "leave", "--yes", "--replica-password-file",
+                try site.folder.writePrivate(Site.plainReplicaUser.password, to: "replica"))
             for (server, former) in zip(site.servers, before) {
-                let now = try await settings(of: server)
-                #expect(Set(now).symmetricDifference(former) == [], "\(server.name)")
+                let now = try await server.settings()
+                #expect(now.symmetricDifference(former) == [], "\(server.name)")
             }
 
             // The cluster misses a transaction, so it could not open this primary after a restart.
@@ -232,12 +208,12 @@ extension IntegrationTests {
 
         @Test("a replica that cannot reach the nodes is set back")
         func unreachable() async throws {
-            let site = try await plainSite(nodes: 1, flags: ["--mysql-advertise", "127.0.0.1:\(FreePort.next())"])
-            let (before, file) = (try await settings(of: site["db2"]), try writeFile(site))
+            let site = try await Site.plain(nodes: 1, flags: ["--mysql-advertise", "127.0.0.1:\(FreePort.next())"])
+            let (before, file) = (try await site["db2"].settings(), try writeFile(site))
             try await site.cluster.startAll()
             try await site.waitFor("the refusal", { try await run(site, "apply", file, "--yes") }) { $0.errors.contains("its source is") }
-            let now = try await settings(of: site["db2"])
-            #expect(Set(now).symmetricDifference(before) == [])
+            let now = try await site["db2"].settings()
+            #expect(now.symmetricDifference(before) == [])
             try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
             try await site.settleReplicas()
         }

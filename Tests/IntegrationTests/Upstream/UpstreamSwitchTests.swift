@@ -33,6 +33,12 @@ extension IntegrationTests {
             #expect(printed.status == .code(0) && printed.text.contains("SOURCE_PASSWORD='…'"), "\(printed)")
             #expect(try await second.query("SHOW REPLICA STATUS").isEmpty)
             let file = try node.folder.write(account.password, to: "replica-password")
+            let arguments = ["attach", url(second, user: "root"), "--run", "--replica-password-file", file, "--admin", node.adminURL]
+            let late = try await Dialogue.agree(to: (Repository.program("kingbus-ctl"), arguments)) {
+                try await second.replicate(fromPort: first.port, starts: false)
+            }
+            #expect(late.status == .code(1) && late.text.contains("since the plan was made"), "\(late)")
+            try await second.execute("RESET REPLICA ALL")
             // Its data do not fit: the first transaction creates this database.
             try await second.execute("SET sql_log_bin = 0; CREATE DATABASE shop")
             let stopped = try await control(node, "attach", url(second, user: "root"), "--run", "--replica-password-file", file)

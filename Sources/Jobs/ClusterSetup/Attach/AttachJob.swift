@@ -32,14 +32,14 @@ package struct AttachJob: PlannedJob {
     /// With … for the password.
     private var shownStatements: [String] { attachment.statements(user: user, password: nil) }
 
-    /// In a dry run, the user may run the statements by hand. So a server that would skip transactions gets only a warning.
-    ///
     /// - Parameters:
+    ///   - isByHand: whether the user runs the printed statements, and so can change the `server_id` first. A server that would skip
+    ///     transactions then gets only a warning.
     ///   - user: the user that the server logs in as at the nodes.
     ///   - readPassword: returns that user's password, and may ask for it.
     /// - Throws: if the server cannot replicate from the cluster.
     package init(
-        _ connection: MySQLConnection, _ client: AdminClient, user: String, dialogue: Dialogue,
+        _ connection: MySQLConnection, _ client: AdminClient, user: String, isByHand: Bool = false, dialogue: Dialogue,
         readPassword: @escaping () throws(ToolError) -> String
     ) async throws(ToolError) {
         let session = MySQLSession(connection) { error, _ in ToolError(server: error) }
@@ -49,7 +49,10 @@ package struct AttachJob: PlannedJob {
             throw ToolError(.failure, "no node's MySQL port is known")
         }
         for warning in attachment.warnings(host: address) { dialogue.warn(warning) }
-        try await Self.checkLoss(attachment, client, dialogue)
+        if let loss = try await Self.loss(attachment, client) {
+            guard isByHand else { throw loss }
+            dialogue.warn("\(loss)")
+        }
         self.session = session
         self.client = client
         self.attachment = attachment
@@ -71,8 +74,10 @@ package struct AttachJob: PlannedJob {
         if dialogue.asks {
             // A failover may have made it the primary.
             let current = try await AttachJob(session.connection, client, user: user, dialogue: dialogue, readPassword: readPassword)
-            guard current.attachment.getsOnlySettings == attachment.getsOnlySettings else {
-                throw ToolError(.failure, "nothing was changed: the server has another role now", hint: "run the command again")
+            guard current.shownStatements == shownStatements else {
+                throw ToolError(
+                    .failure, "nothing was changed: the server or the cluster has changed since the plan was made",
+                    hint: "run the command again")
             }
         }
         try runStatements(dialogue)
@@ -91,8 +96,10 @@ package struct AttachJob: PlannedJob {
 
     /// MySQL ignores events with its own `server_id`. If the server was restored from an old copy, it would never get back the transactions
     /// that it or its predecessor committed after the copy, and there would be no error.
-    private static func checkLoss(_ attachment: Attachment, _ client: AdminClient, _ dialogue: Dialogue) async throws(ToolError) {
-        guard !attachment.getsOnlySettings else { return }
+    ///
+    /// - Returns: nil if it lacks none of these.
+    private static func loss(_ attachment: Attachment, _ client: AdminClient) async throws(ToolError) -> ToolError? {
+        guard !attachment.getsOnlySettings else { return nil }
         let (facts, own) = (attachment.replica.facts, try attachment.lost())
         let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
         let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ToolError) in
@@ -102,7 +109,7 @@ package struct AttachJob: PlannedJob {
                 return nil
             }
         }
-        guard !own.isEmpty || !skipped.isEmpty else { return }
+        guard !own.isEmpty || !skipped.isEmpty else { return nil }
         let reason =
             own.isEmpty
             ? "the server lacks transactions that carry its server_id \(facts.serverID), and would skip them: \(skipped)"
@@ -110,8 +117,7 @@ package struct AttachJob: PlannedJob {
         let hint =
             "copy the data again from another replica, as kingbus-ctl servers add --clone does; or change server_id before the server "
             + "replicates, and run the statements by hand"
-        guard dialogue.isDryRun else { throw ToolError(.failure, reason, hint: hint) }
-        dialogue.warn("\(reason); \(hint)")
+        return ToolError(.failure, reason, hint: hint)
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the
