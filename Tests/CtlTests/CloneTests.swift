@@ -1,9 +1,10 @@
 import ClusterAPI
 import Common
-import MySQLClient
+import MySQLWire
 import Testing
 
 @testable import ClusterSetup
+@testable import MySQLClient
 @testable import kingbus_ctl
 
 /// Which servers get a copy of the data, and from which one.
@@ -83,6 +84,18 @@ import Testing
         let refusal =
             subject.refusal(asRecipient: given.name, at: given.address, servers, status) ?? subject.settingsRefusal(isCandidate: true)
         #expect(refusal?.apiCode == given.code, "\(given.title)")
+    }
+
+    @Test func `a login that fails before the copy is reported as leaving the server whole`() async throws {
+        let login = CloneCopy.Login(url: try MySQLURL(parsing: "mysql://kingbus@db2"), password: nil)
+        let full: ServerStandIns.Provider = { _, _, _ in .failure(ClientError(.refused(.tooManyConnections), at: "db2", "it is full")) }
+        let recipient = CloneSubject(replica: ReplicaServer(facts: ObservedServer()))
+        let error = await #expect(throws: ToolError.self) {
+            try await ServerStandIns.provider.withValue(full) {
+                try await CloneCopy(logins: [login], report: { _ in }).run(at: recipient, from: login, plugins: [])
+            }
+        }
+        #expect(error?.has(.notCopied) == true)
     }
 
     @Test func `a sound replica gives the copy, or else the primary, if its release fits`() {

@@ -7,6 +7,9 @@ import Glibc
 ///         guard await deadline.pause() else { throw ToolError(.timedOut, "the server is not ready") }
 ///     }
 package struct Deadline: Sendable {
+    /// Nil except in tests with recorded answers, which need not wait for a server.
+    static let maxPause = TaskLocal<Duration?>(wrappedValue: nil)
+
     private let timeout: Duration
     private let interval: Duration
     private var end: ContinuousClock.Instant
@@ -26,7 +29,15 @@ package struct Deadline: Sendable {
     /// - Returns: false if the deadline had passed, or the task is cancelled.
     package func pause() async -> Bool {
         guard !hasPassed else { return false }
-        return (try? await Task.sleep(for: interval)) != nil
+        return await Self.pause(for: interval)
+    }
+
+    /// Sleeps until the next attempt of a wait that has no deadline.
+    ///
+    /// - Returns: false if the task is cancelled.
+    @discardableResult
+    package static func pause(for interval: Duration) async -> Bool {
+        (try? await Task.sleep(for: min(interval, maxPause.get() ?? interval))) != nil
     }
 
     /// Like ``pause()``, but blocks the thread.

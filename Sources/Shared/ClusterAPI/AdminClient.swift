@@ -319,16 +319,20 @@ package struct AdminClient: Sendable {
             request.body = .bytes(ByteBuffer(bytes: body))
         }
         LogLevel.debug.logLine("\(method.rawValue) \(endpoint)\(path)", tool: tool, threshold: threshold)
-        let status: HTTPResponseStatus
-        let bytes: [UInt8]
-        let hasLeader: Bool
-        let isEmpty: Bool
-        do {
+        func send() async throws -> NodeResponse {
             let response = try await http.client(for: endpoint, within: time).execute(request, timeout: time)
-            status = response.status
-            hasLeader = !response.headers.contains(name: Self.noLeaderHeader)
-            isEmpty = response.headers.contains(name: Self.emptyHeader)
-            bytes = Array(buffer: try await response.body.collect(upTo: Self.maxAnswerBytes))
+            return NodeResponse(
+                status: Int(response.status.code), hasLeader: !response.headers.contains(name: Self.noLeaderHeader),
+                isEmpty: response.headers.contains(name: Self.emptyHeader),
+                body: Array(buffer: try await response.body.collect(upTo: Self.maxAnswerBytes)))
+        }
+        let response: NodeResponse
+        do {
+            let standIn = NodeStandIns.current.get()
+            response =
+                if let standIn { try await standIn.response(to: method.rawValue, request.url, body: body, send: send) } else {
+                    try await send()
+                }
         } catch let error as NIOTooManyBytesError {
             throw ToolError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
         } catch {
@@ -342,14 +346,14 @@ package struct AdminClient: Sendable {
             }
             throw failure
         }
-        guard (200..<300).contains(status.code) else {
-            var failure = Self.failure(status, bytes, endpoint)
-            failure.isFromEmptyNode = isEmpty
+        guard (200..<300).contains(response.status) else {
+            var failure = Self.failure(HTTPResponseStatus(statusCode: response.status), response.body, endpoint)
+            failure.isFromEmptyNode = response.isEmpty
             throw failure
         }
         if isNoted { known.addresses.withLock { $0.answered(endpoint) } }
-        var answer = Answer(endpoint: endpoint, body: bytes)
-        answer.hasLeader = hasLeader
+        var answer = Answer(endpoint: endpoint, body: response.body)
+        answer.hasLeader = response.hasLeader
         if method != .GET { answer.changedCluster = clusterName }
         return answer
     }

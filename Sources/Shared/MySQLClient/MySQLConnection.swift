@@ -67,8 +67,8 @@ package final class MySQLConnection {
     /// Nil if there is a stand-in.
     private var channel: ServerChannel?
     private let standIn: (any ServerStandIn)?
-    /// The statement of ``begin(_:)``, if there is a stand-in.
-    private var begun: [UInt8] = []
+    /// The command that the stand-in is to answer next.
+    private var begun: ClientCommand?
     private let url: MySQLURL
     private let options: Options
     private var handshake: ClientHandshake
@@ -81,14 +81,8 @@ package final class MySQLConnection {
     /// - Parameters:
     ///   - url: the password in it is not used; see ``Credentials``.
     ///   - password: nil for none.
-    package convenience init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
-        let standIn = try ServerStandIns.standIn(for: url, password: password, options: options)
-        try self.init(to: url, password: password, options: options, standIn: standIn)
-    }
-
-    /// - Parameter standIn: nil for the real server.
-    init(to url: MySQLURL, password: SecretBytes?, options: Options, standIn: (any ServerStandIn)?) throws(ClientError) {
-        self.standIn = standIn
+    package init(to url: MySQLURL, password: SecretBytes?, options: Options = Options()) throws(ClientError) {
+        standIn = try ServerStandIns.provider.get()?(url, password, options).get()
         self.url = url
         self.options = options
         answerTimeoutMilliseconds = options.answerTimeoutMilliseconds
@@ -142,9 +136,7 @@ package final class MySQLConnection {
     }
 
     /// Sends a statement that returns no rows, and does not wait for it; see ``hasEnded(withinMilliseconds:)``.
-    package func begin(_ sql: String) {
-        if standIn == nil { send(.query(Array(sql.utf8))) } else { begun = Array(sql.utf8) }
-    }
+    package func begin(_ sql: String) { send(.query(Array(sql.utf8))) }
 
     /// Waits for the statement of ``begin(_:)``.
     ///
@@ -198,7 +190,7 @@ package final class MySQLConnection {
 
     /// Waits for the answer to the first statement that has not been answered.
     private func answer(isStreamed: Bool = false, takeRow: ([[UInt8]?]) -> Void = { _ in }) throws(ClientError) -> Answer {
-        if let standIn { return try standIn.answer(to: begun) }
+        if let standIn, case .query(let statement)? = begun.take() { return try standIn.answer(to: statement) }
         var response = QueryResponse(capabilities: handshake.capabilities, maxResultBytes: options.maxResultBytes)
         let deadline = MonotonicTime.inMilliseconds(answerTimeoutMilliseconds)
         while true {
@@ -215,6 +207,7 @@ package final class MySQLConnection {
 
     /// Sends a command. The caller reads the answer.
     func send(_ command: ClientCommand) {
+        guard standIn == nil else { return begun = command }
         parser.nextSequence = 0
         write(command.encoded())
     }
@@ -303,7 +296,8 @@ package final class MySQLConnection {
 
     /// Waits for the next bytes of the stream of packets. Returns none if a compressed packet is not complete yet.
     func receive(until deadline: MonotonicTime) throws(ClientError) -> ByteBuffer {
-        guard let channel else { throw ClientError(.unsupported, at: endpoint, "a stand-in answers only statements") }
+        if let standIn, let command = begun.take() { return ByteBuffer(bytes: try standIn.dump(command)) }
+        guard let channel else { throw ClientError(.closed, at: endpoint, "the stand-in has nothing more to send") }
         guard let compressor else { return try channel.read(until: deadline) }
         if !compressor.hasPacket {
             let chunk = try channel.read(until: deadline)

@@ -1,8 +1,7 @@
 import Common
 import MySQLWire
-import Synchronization
 
-/// Answers the statements of one ``MySQLConnection`` in the place of a server. With it, a test records the answers of a real server, replays
+/// Answers the requests of one ``MySQLConnection`` in the place of a server. With it, a test records the answers of a real server, replays
 /// them, or interrupts a job after any statement.
 protocol ServerStandIn: AnyObject {
     /// The version in the server's greeting.
@@ -11,24 +10,19 @@ protocol ServerStandIn: AnyObject {
 
     /// - Throws: what a connection throws if no answer comes.
     func answer(to statement: [UInt8]) throws(ClientError) -> MySQLConnection.Answer
+
+    /// All packets of a dump that ends, with their headers.
+    ///
+    /// - Throws: what a connection throws if no answer comes.
+    func dump(_ command: ClientCommand) throws(ClientError) -> [UInt8]
 }
 
-/// The place where each new connection looks for a stand-in. Jobs open connections on several threads, so it belongs to the process.
+/// The place where each new connection looks for a stand-in.
 enum ServerStandIns {
-    /// Returns nil for a login that it leaves to others.
-    typealias Provider = @Sendable (MySQLURL, SecretBytes?, MySQLConnection.Options) -> Result<any ServerStandIn, ClientError>?
+    typealias Provider = @Sendable (MySQLURL, SecretBytes?, MySQLConnection.Options) -> Result<any ServerStandIn, ClientError>
 
-    /// Empty except in tests. Tests run at the same time, so each has its own key, and answers only for its own addresses.
-    static let providers: Mutex<[String: Provider]> = Mutex([:])
-
-    static func standIn(for url: MySQLURL, password: SecretBytes?, options: MySQLConnection.Options) throws(ClientError)
-        -> (any ServerStandIn)?
-    {
-        for provider in providers.withLock({ Array($0.values) }) {
-            if let result = provider(url, password, options) { return try result.get() }
-        }
-        return nil
-    }
+    /// Nil except in tests. Other threads do not see it, so a job logs in before it passes a connection to one.
+    static let provider = TaskLocal<Provider?>(wrappedValue: nil)
 }
 
 extension ServerStandIn {

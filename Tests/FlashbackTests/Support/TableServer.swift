@@ -1,7 +1,6 @@
 import Common
 import Foundation
 import MySQLWire
-import Synchronization
 import TestSupport
 
 @testable import MySQLClient
@@ -40,13 +39,14 @@ final class TableServer: ServerStandIn, @unchecked Sendable {  // Only the threa
 
     /// Runs `body` with a new session. No socket is opened.
     func withTarget<Value>(_ body: (Target) throws -> Value) throws -> Value {
-        let host = "db-\(UUID().uuidString.lowercased()).invalid"
-        let provider: ServerStandIns.Provider = { url, _, _ in url.host == host ? .success(self) : nil }
-        ServerStandIns.providers.withLock { $0[host] = provider }
-        defer { ServerStandIns.providers.withLock { $0[host] = nil } }
         uncommitted = [:]
-        return try body(Target("mysql://admin:secret@\(host)", passwordFile: nil, writerZone: nil) { _ in })
+        let provider: ServerStandIns.Provider = { _, _, _ in .success(self) }
+        return try ServerStandIns.provider.withValue(provider) {
+            try body(Target("mysql://admin:secret@db1.invalid", passwordFile: nil, writerZone: nil) { _ in })
+        }
     }
+
+    func dump(_ command: ClientCommand) throws(ClientError) -> [UInt8] { throw ClientError(.unsupported, at: "db1:3306", "no binlog") }
 
     /// The rows for the statements with these beginnings.
     private static let fixedAnswers: [String: [[String]]] = [

@@ -10,7 +10,7 @@ extension AdminClient {
             do throws(ToolError) { return try await request(route, body) } catch {
                 guard error.has(.archiveWorking), !Task.isCancelled else { throw error }
                 // Each request of resume lists the store, and three intervals may be hours. The leader keeps a result for five seconds.
-                try? await Task.sleep(for: min(max((ContinuousClock.now - start) / 20, .milliseconds(250)), .seconds(4)))
+                await Deadline.pause(for: min(max((ContinuousClock.now - start) / 20, .milliseconds(250)), .seconds(4)))
             }
         }
     }

@@ -91,8 +91,15 @@ package struct CloneCopy {
     func run(at recipient: CloneSubject, from donor: Login, plugins: [ServerPlugin]) async throws(ToolError) {
         let (facts, address) = (recipient.facts, HostPort(host: donor.url.host, port: donor.url.port))
         let missing = plugins.filter { plugin in !recipient.plugins.contains { $0.name == plugin.name } }
-        let (session, login): (MySQLSession, Login)
-        do throws(ClientError) { (session, login) = try connect() } catch { throw ToolError(server: error) }
+        let (session, copying): (MySQLSession, MySQLSession)
+        do throws(ClientError) {
+            let first = try connect()
+            (session, copying) = (first.session, try first.login.connect(waiting: .seconds(30 * 86_400)))
+        } catch {
+            var error = ToolError(server: error)
+            error.apiCode = APIErrorCode.notCopied.rawValue
+            throw error
+        }
         // The copy brings the donor's channel. It must not start before the leader has checked the server, and no client may write there.
         var statements = facts.isReplicating ? ["STOP REPLICA"] : []
         // It would refuse plugins, and the deletion of its tables. `read_only` stays on.
@@ -111,21 +118,21 @@ package struct CloneCopy {
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
             + SQLText.quoted(password) + (donor.url.sslMode == .preferred || donor.url.sslMode == .disabled ? "" : " REQUIRE SSL")
         do throws(ToolError) {
-            try session.use(.standard)
+            for session in [session, copying] { try session.use(.standard) }
             for statement in statements { try session.query(statement) }
         } catch { throw failure(error.reason, of: recipient) }
         let end = Ending()
+        // Only the thread uses it from here on.
+        nonisolated(unsafe) let connection = copying.connection
         WorkerThread {
             do throws(ClientError) {
-                let session = try login.connect(waiting: .seconds(30 * 86_400))
-                try session.connection.use(.standard)
-                try session.connection.query(clone)
+                try connection.query(clone)
                 end.result.withLock { $0 = .some(nil) }
             } catch { end.result.withLock { $0 = error } }
         }.detach()
         var reportAt = ContinuousClock.now + .seconds(2)
         while true {
-            try? await Task.sleep(for: .milliseconds(200))
+            await Deadline.pause(for: .milliseconds(200))
             guard let error = end.result.withLock({ $0 }) else {
                 if .now > reportAt, let state = try? Self.state(at: session) { reportAt = report(state) }
                 continue

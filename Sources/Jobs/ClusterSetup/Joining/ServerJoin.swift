@@ -87,7 +87,7 @@ struct ServerJoin {
                     report("the cluster first reads the binlogs of \(addition.name); \(Wording.transactions(missing.count)) to go")
                     isReported = true
                 }
-                try? await Task.sleep(for: Self.pollInterval)
+                await Deadline.pause(for: Self.pollInterval)
             }
             // The server has committed more in the meantime.
             if .now < begin + .seconds(1) { return }

@@ -81,7 +81,7 @@ struct PitrRun {
                 nextReport = now + Self.reportInterval
             }
             // The next round sees a cancellation.
-            try? await Task.sleep(for: Self.pollInterval)
+            await Deadline.pause(for: Self.pollInterval)
         }
     }
 

@@ -109,7 +109,7 @@ extension ObservedServer {
     private mutating func readVariables(_ connection: MySQLConnection) throws(ClientError) {
         // Since 8.0.26, an old name beside the new one is the same variable, and its use is a warning.
         let aliases = Set(variables.keys.compactMap { name in [ReplicationWords.oldName(of: name)].first { $0 != name } })
-        let names = variables.keys.filter { !aliases.contains($0) }
+        let names = variables.keys.filter { !aliases.contains($0) }.sorted()
         // SHOW VARIABLES would cut long GTID sets.
         let row = try connection.query(
             "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", ")
