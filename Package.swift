@@ -309,6 +309,15 @@ let package = Package(
                 "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "Terminal", "TestSupport",
                 "ToolArguments", "Undo", "flashback", argumentParser,
             ]),
+        // Each job, interrupted and repeated, with answers that were recorded from real servers.
+        tests(
+            "JobTests",
+            [
+                "BinlogInput", "CZstd", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "MySQLClient", "MySQLWire",
+                "Terminal",
+                "TestSupport", "Undo", nioCore,
+            ],
+            exclude: ["Recordings"]),
         // The programs, with real MySQL and MariaDB servers.
         tests(
             "IntegrationTests",

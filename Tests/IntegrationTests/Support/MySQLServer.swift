@@ -126,6 +126,9 @@ final class MySQLServer: Sendable {
     /// Its process; nil after `stop` and `kill`.
     var pid: Int32? { process.withLock { $0?.pid } }
 
+    /// False also if it has ended by itself.
+    var isRunning: Bool { process.withLock { $0?.isRunning == true } }
+
     /// Its binlog files, oldest first.
     var binlogFiles: [String] {
         get throws {
