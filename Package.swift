@@ -335,6 +335,11 @@ let package = Package(
 if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
     let hot = ["CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "TestSupport"]
     let all = package.targets.filter { $0.type == .regular || $0.type == .executable }.map(\.name) + ["SimulationTests"]
+    // A change of a job must be tested within two minutes, so these are compiled file by file; see scripts/swiftc.
+    let jobs = ["DataRecovery", "ClusterSetup", "Undo", "kingbus-ctl", "CtlTests", "FlashbackTests", "JobTests", "IntegrationTests"]
+    for target in package.targets where optimised == "hot" && jobs.contains(target.name) {
+        target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-no-whole-module-optimization"])]
+    }
     for target in package.targets where (optimised == "all" ? all : hot).contains(target.name) {
         if target.name == "CChecksums" {
             target.cSettings = (target.cSettings ?? []) + [.unsafeFlags(["-O2"])]
@@ -342,4 +347,14 @@ if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
             target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-O"])]
         }
     }
+}
+
+// scripts/demo builds only the programs that it runs.
+if let programs = Context.environment["KINGBUS_PROGRAMS"] {
+    var needed = Set(programs.split(separator: " ").map(String.init))
+    for target in package.targets.reversed() where needed.contains(target.name) {
+        for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
 }

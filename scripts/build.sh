@@ -6,8 +6,9 @@
 
 cache=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}
 
-# Whether two files have the same content, and both or neither can be executed.
-are_equal() { cmp --silent -- "$1" "$2" && if [ -x "$1" ]; then [ -x "$2" ]; else [ ! -x "$2" ]; fi; }
+# fingerprints PART…: prints the hash of each file, and the mode of each script, with the path from column 67 on.
+# A process for each file would take seconds.
+fingerprints() { find "$@" -type f -exec sha256sum --zero {} + -perm -u+x -printf '%-66m%p\0' 2>/dev/null || true; }
 
 # copy_sources FOLDER: equal files are not written again, because SwiftPM builds a file again if its path or its time has changed.
 copy_sources() {
@@ -18,15 +19,14 @@ copy_sources() {
     done < <(cd "$1" && find "${parts[@]}" -type f -print0 2>/dev/null)
     # Tests take a folder in Sources for a module.
     find "$1" -mindepth 1 -type d -empty -delete
-    while IFS= read -r -d '' file; do
-        are_equal "$file" "$1/$file" || cp --parents --preserve=mode -- "$file" "$1"
-    done < <(find "${parts[@]}" -type f -print0)
+    comm -z -3 <(fingerprints "${parts[@]}" | sort -z) <(cd "$1" && fingerprints "${parts[@]}" | sort -z) | sed -z 's/^\t//' | cut -z -c 67- |
+        sort -zu | xargs -0 --no-run-if-empty cp --parents --preserve=mode --target-directory="$1" --
     # It must not be in the checkout: swift test would run no tests.
     cmp --silent scripts/XCTMain.swift "$1/XCTMain.swift" || cp scripts/XCTMain.swift "$1"
 }
 
-# begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder, and
-# flags to its options of swift build. A demo after the tests keeps their settings, because a change would compile all modules again.
+# begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder.
+# A demo after the tests keeps their settings, because a change would compile all modules again.
 begin_build() {
     local sources=$cache/sources
     scratch=$cache/build
@@ -46,10 +46,15 @@ begin_build() {
     [ ! -e "$bundle" ] || newer=$(find -L "$sources/Sources" "$(command -v swift)" -cnewer "$bundle" -print -quit)
     if [ "$1" = tests ] || [ -z "$newer" ]; then export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1; fi
     if [ "$1" = tests ] && [ -n "${KINGBUS_LONG:-}" ]; then KINGBUS_OPTIMISED=all; fi
-    # Whole modules without debug information take half of the processor time of swift build's defaults. A separate job for a module's interface
-    # would read all of its files a second time. Without the check of imports, a module could use any other that happens to be built already.
+    compiler=$sources/scripts/swiftc
+    # Without the check of imports, a module could use any other that happens to be built already.
     flags=(
         --build-system native --package-path "$sources" --scratch-path "$scratch" --disable-index-store -debug-info-format none
-        -Xswiftc -wmo -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -no-emit-module-separately-wmo --explicit-target-dependency-import-check error
+        --explicit-target-dependency-import-check error
     )
+}
+
+# build OPTION…: runs swift build for the build that has begun.
+build() {
+    SWIFT_EXEC=$compiler swift build "${flags[@]}" "$@"
 }
