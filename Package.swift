@@ -314,8 +314,7 @@ let package = Package(
             "JobTests",
             [
                 "BinlogInput", "CZstd", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "MySQLClient", "MySQLWire",
-                "Terminal",
-                "TestSupport", "Undo", nioCore,
+                "Terminal", "TestSupport", "Undo", nioCore,
             ],
             exclude: ["Recordings"]),
         // The programs, with real MySQL and MariaDB servers.

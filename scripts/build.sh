@@ -40,13 +40,13 @@ begin_build() {
         flock 8
     fi
     copy_sources "$sources"
-    unset KINGBUS_OPTIMISED KINGBUS_STRICT
+    unset KINGBUS_OPTIMISED KINGBUS_STRICT KINGBUS_PROGRAMS
     # A demo is strict only if this compiler has built these sources for the tests. So no warning can stop it.
     local bundle=$scratch/debug/kingbusPackageTests.xctest newer=yes
     [ ! -e "$bundle" ] || newer=$(find -L "$sources/Sources" "$(command -v swift)" -cnewer "$bundle" -print -quit)
     if [ "$1" = tests ] || [ -z "$newer" ]; then export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1; fi
     if [ "$1" = tests ] && [ -n "${KINGBUS_LONG:-}" ]; then KINGBUS_OPTIMISED=all; fi
-    compiler=$sources/scripts/swiftc
+    compiler=$(realpath "$sources/scripts/swiftc")
     # Without the check of imports, a module could use any other that happens to be built already.
     flags=(
         --build-system native --package-path "$sources" --scratch-path "$scratch" --disable-index-store -debug-info-format none
@@ -54,7 +54,6 @@ begin_build() {
     )
 }
 
-# build OPTION…: runs swift build for the build that has begun.
-build() {
-    SWIFT_EXEC=$compiler swift build "${flags[@]}" "$@"
-}
+# build_programs NAME… and build_tests: run swift build for the build that has begun.
+build_programs() { KINGBUS_PROGRAMS=$* SWIFT_EXEC=$compiler swift build "${flags[@]}"; }
+build_tests() { SWIFT_EXEC=$compiler swift build "${flags[@]}" --build-tests; }

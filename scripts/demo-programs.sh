@@ -21,8 +21,14 @@ installed_programs() {
 package_objects=1550
 milliseconds_per_object=300
 
-# The modules that the first demo does not need are left out.
-all_objects() { echo $((package_objects + $(find Sources -name '*.swift' | grep -cvE '/(binlog-inspect|flashback|Undo)/'))); }
+# The programs that the demo runs, which scripts/demo may add to.
+demo_programs=(kingbus-node kingbus-ctl)
+
+all_objects() {
+    local unused='binlog-inspect|flashback|Undo'
+    [[ ${demo_programs[*]} != *flashback* ]] || unused=binlog-inspect
+    echo $((package_objects + $(find Sources -name '*.swift' | grep -cvE "/($unused)/")))
+}
 
 # The folder may not exist yet, and the build removes folders while find reads them.
 built_objects() { { find "$1" -path '*/debug/*' -name '*.o' 2>/dev/null || true; } | wc -l; }
@@ -66,14 +72,13 @@ report_progress() {
     done
 }
 
-# start_build PROGRAM…: starts their build in the background, and sets builder to the id of its process. Its output goes to a file.
+# Starts the build in the background, and sets builder to the id of its process. Its output goes to a file.
 start_build() {
-    built_programs=("$@")
     begin_build demo
     : >"$scratch.log"
     # With its own process group, the compilers can be ended together with it.
     set -m
-    KINGBUS_PROGRAMS=$* build >>"$scratch.log" 2>&1 </dev/null 8>&- &
+    build_programs "${demo_programs[@]}" >>"$scratch.log" 2>&1 </dev/null 8>&- &
     set +m
     builder=$!
     # The nodes would warn of an unknown variable.
@@ -94,6 +99,6 @@ finish_build() {
 # take_programs FOLDER: copies the programs to a new folder. Then the build is free for other runs.
 take_programs() {
     mkdir "$1"
-    cp "${built_programs[@]/#/$scratch/debug/}" "$1"
+    cp "${demo_programs[@]/#/$scratch/debug/}" "$1"
     exec 8>&-
 }
