@@ -20,7 +20,7 @@ struct ServerInput {
     /// - Returns: nil unless the input is the URL of a server without a file.
     init?(_ input: String, selecting filter: TransactionFilter, passwordFile: String?, known: Credentials?) throws(ToolError) {
         guard MySQLURL.isURL(input), let url = try? MySQLURL(parsing: input), url.path.isEmpty else { return nil }
-        if let known, known.url.withoutPassword == url.withoutPassword {
+        if let known, Self.reads(input, from: known.url) {
             credentials = known
         } else {
             do throws(ClientError) { credentials = try Credentials(for: url, passwordFile: passwordFile) } catch { throw ToolError(error) }
@@ -50,13 +50,23 @@ struct ServerInput {
         return url.withoutPassword
     }
 
-    /// The input for reading one file of the inputs again. The path of a server's file has neither the user nor the options of its URL.
+    /// Whether the input reads from the server, with the same user and options.
+    static func reads(_ input: String, from server: MySQLURL) -> Bool {
+        guard var url = try? MySQLURL(parsing: input) else { return false }
+        url.path = server.path
+        return url.withoutPassword == server.withoutPassword
+    }
+
+    /// The input that reads one file of the inputs again. For a file of a server, it adds the user and the options, which the path lacks.
     static func argument(forFile path: String, of inputs: [String]) -> String {
-        guard !inputs.contains(path), MySQLURL.isURL(path), let file = try? MySQLURL(parsing: path) else { return path }
-        let servers = inputs.lazy.filter(MySQLURL.isURL).compactMap { try? MySQLURL(parsing: $0) }
-        guard var url = servers.first(where: { ($0.host, $0.port) == (file.host, file.port) }) else { return path }
-        url.path = file.path
-        return url.withoutPassword
+        guard !inputs.contains(path) else { return path }
+        for case var url? in inputs.map({ try? MySQLURL(parsing: $0) }) {
+            let server = "mysql://\(HostPort(host: url.host, port: url.port))/"
+            guard path.hasPrefix(server) else { continue }
+            url.path = String(path.dropFirst(server.count))
+            return url.withoutPassword
+        }
+        return path
     }
 
     /// How to read the earlier files; nil if there are none.

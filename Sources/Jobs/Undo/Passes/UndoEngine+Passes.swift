@@ -47,8 +47,7 @@ extension UndoEngine {
         var inputOptions = InputOptions(tool: "flashback")
         inputOptions.passwordFile = passwordFile
         // The user is asked only once for the password of the server that is both input and target.
-        let name = targetLogin?.url.withoutPassword
-        let readsTarget = name.map { name in inputs.allSatisfy { $0 == name || $0.hasPrefix("\(name)/") } } ?? false
+        let readsTarget = targetLogin.map { login in inputs.allSatisfy { ServerInput.reads($0, from: login.url) } } ?? false
         inputOptions.credentials = readsTarget ? targetLogin : credentials
         inputOptions.archives = archives
         inputOptions.selection = transactions
