@@ -106,6 +106,30 @@ extension IntegrationTests {
             }
         }
 
+        @Test("a reader that leaves while attach asks is no change of its plan")
+        func readerLeaves() async throws {
+            let site = try await Site.plain(nodes: 2)
+            try await site.cluster.startAll()
+            try await site.waitUntilCommitted()
+            let password = try site.folder.writePrivate(site.account.password, to: "password")
+            let attach = ["attach", site.url(of: "db2", user: "root"), "--replica-user", "kingbus", "--replica-password-file", password]
+            func control(_ option: String) async throws -> CommandResult {
+                try await site.cluster.tryControl(attach + ["--run", option], environment: ["MYSQL_PWD": ""])
+            }
+            func waitForPlan(first node: Int) async throws {
+                let port = "SOURCE_PORT=\(site.cluster.nodes[node].mysqlPort)"
+                try await site.waitFor("a plan with \(port)", { try await control("--dry-run") }) { $0.text.contains(port) }
+            }
+            try await waitForPlan(first: 0)
+            try await site.waitFor("db2 to be attached", { try await control("--yes") }) { $0.status == .code(0) }
+            try await waitForPlan(first: 1)
+            let result = try await Dialogue.agree(to: try site.cluster.controlCommand(attach + ["--run"])) {
+                try await site["db2"].execute("STOP REPLICA")
+                try await waitForPlan(first: 0)
+            }
+            #expect(result.status == .code(0), "\(result)")
+        }
+
         @Test("the successor of a dead primary is refused with old data, and takes its place with a copy")
         func successor() async throws {
             let site = try await Site.plain(nodes: 1)

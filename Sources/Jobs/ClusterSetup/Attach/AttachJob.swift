@@ -73,8 +73,11 @@ package struct AttachJob: PlannedJob {
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
         if dialogue.asks {
             // A failover may have made it the primary.
-            let current = try await AttachJob(session.connection, client, user: user, dialogue: dialogue, readPassword: readPassword)
-            guard current.shownStatements == shownStatements else {
+            let job = try await AttachJob(session.connection, client, user: user, dialogue: dialogue, readPassword: readPassword)
+            var current = job.attachment
+            // Readers come and go, and would change the order of the nodes.
+            current.status.replicas = attachment.status.replicas
+            guard current.statements(user: user, password: nil) == shownStatements else {
                 throw ToolError(
                     .failure, "nothing was changed: the server or the cluster has changed since the plan was made",
                     hint: "run the command again")

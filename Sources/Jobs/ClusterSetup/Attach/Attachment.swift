@@ -6,7 +6,7 @@ import MySQLWire
 /// How a server is attached to the nodes of a cluster, if the cluster can serve it.
 struct Attachment {
     let replica: ReplicaServer
-    let status: StatusAnswer
+    var status: StatusAnswer
     /// The server among the registered ones; nil if it is not one of them.
     var registered: ServerStatus?
     /// The name of the present primary among them; nil if there is none.
