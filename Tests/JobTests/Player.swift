@@ -66,7 +66,7 @@ final class Player: NodeStandIn {
         }
         // The cut cancels this task, because a job waits for a lost server for minutes.
         let job = Task {
-            try await Deadline.maxPause.withValue(.zero) {
+            try await Deadline.frozenTime.withValue(.now) {
                 try await ServerStandIns.provider.withValue(provider) {
                     try await NodeStandIns.current.withValue(self) { try await run.command.run() }
                 }

@@ -7,8 +7,11 @@ import Glibc
 ///         guard await deadline.pause() else { throw ToolError(.timedOut, "the server is not ready") }
 ///     }
 package struct Deadline: Sendable {
-    /// Nil except in tests with recorded answers, which need not wait for a server.
-    static let maxPause = TaskLocal<Duration?>(wrappedValue: nil)
+    /// Nil except in tests with recorded answers. There, pauses take no time, and a busy machine does not change what a job does.
+    static let frozenTime = TaskLocal<ContinuousClock.Instant?>(wrappedValue: nil)
+
+    /// The clock for every decision of a job that depends on time.
+    package static var now: ContinuousClock.Instant { frozenTime.get() ?? .now }
 
     private let timeout: Duration
     private let interval: Duration
@@ -16,13 +19,13 @@ package struct Deadline: Sendable {
 
     /// - Parameter interval: the length of one pause.
     package init(after timeout: Duration, pollingEvery interval: Duration = .milliseconds(100)) {
-        (self.timeout, self.interval, end) = (timeout, interval, .now + timeout)
+        (self.timeout, self.interval, end) = (timeout, interval, Self.now + timeout)
     }
 
-    package var hasPassed: Bool { .now >= end }
+    package var hasPassed: Bool { Self.now >= end }
 
     /// Begins the whole time again, for a wait that fails only without progress.
-    package mutating func restart() { end = .now + timeout }
+    package mutating func restart() { end = Self.now + timeout }
 
     /// Sleeps until the next attempt.
     ///
@@ -37,7 +40,7 @@ package struct Deadline: Sendable {
     /// - Returns: false if the task is cancelled.
     @discardableResult
     package static func pause(for interval: Duration) async -> Bool {
-        (try? await Task.sleep(for: min(interval, maxPause.get() ?? interval))) != nil
+        (try? await Task.sleep(for: frozenTime.get() == nil ? interval : .zero)) != nil
     }
 
     /// Like ``pause()``, but blocks the thread.

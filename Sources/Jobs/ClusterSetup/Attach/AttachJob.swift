@@ -207,11 +207,11 @@ package struct AttachJob: PlannedJob {
             guard let state = facts.channel else { throw ToolError(.failure, "\(session.endpoint): the server does not replicate") }
             // One successful check is not enough: the node may still refuse to send the transactions that the server requests.
             if let since = replicatingSince, state.isConnected, state.isApplying,
-                wanted.isSubset(of: facts.executed) || .now >= since + Self.trialTime
+                wanted.isSubset(of: facts.executed) || Deadline.now >= since + Self.trialTime
             {
                 return state.source
             }
-            replicatingSince = state.isConnected && state.isApplying ? replicatingSince ?? .now : nil
+            replicatingSince = state.isConnected && state.isApplying ? replicatingSince ?? Deadline.now : nil
             if !state.applierError.isEmpty, !state.isApplying {
                 throw ToolError(
                     .failure,

@@ -130,11 +130,11 @@ package struct CloneCopy {
                 end.result.withLock { $0 = .some(nil) }
             } catch { end.result.withLock { $0 = error } }
         }.detach()
-        var reportAt = ContinuousClock.now + .seconds(2)
+        var reportAt = Deadline.now + .seconds(2)
         while true {
             await Deadline.pause(for: .milliseconds(200))
             guard let error = end.result.withLock({ $0 }) else {
-                if .now > reportAt, let state = try? Self.state(at: session) { reportAt = report(state) }
+                if Deadline.now > reportAt, let state = try? Self.state(at: session) { reportAt = report(state) }
                 continue
             }
             if error?.code == .server(Self.noRestart) {
@@ -154,13 +154,13 @@ package struct CloneCopy {
     /// - Returns: when to report again.
     private func report(_ state: State) -> ContinuousClock.Instant {
         if case .copying(let done, let all) = state, all > 0 { report("\(Wording.bytes(done)) of \(Wording.bytes(all)) are copied") }
-        return .now + .seconds(10)
+        return Deadline.now + .seconds(10)
     }
 
     /// Waits until the server runs with the copy.
     func wait() async throws(ToolError) {
         var deadline = Deadline(after: Self.restartTime, pollingEvery: .milliseconds(500))
-        var reportAt = ContinuousClock.now + .seconds(10)
+        var reportAt = Deadline.now + .seconds(10)
         var reason = "it does not answer"
         repeat {
             do throws(ClientError) {
@@ -170,7 +170,7 @@ package struct CloneCopy {
                 case .none: throw ClientError(.unsupported, at: "", "it has restarted without the copy")
                 case let state:
                     deadline.restart()
-                    if .now > reportAt { reportAt = report(state) }
+                    if Deadline.now > reportAt { reportAt = report(state) }
                 }
             } catch {
                 guard error.code != .unsupported else {

@@ -70,27 +70,27 @@ struct ServerJoin {
         }
         var isReported = false
         while true {
-            let (wanted, begin) = (try await plan().executedGTIDSet, ContinuousClock.now)
+            let (wanted, begin) = (try await plan().executedGTIDSet, Deadline.now)
             var (last, lastAt) = ("", begin)
             while true {
                 let status = try await client.call(API.status)
                 let missing = try status.set(wanted).subtracting(try status.set(status.executedGTIDSet))
                 if missing.isEmpty, status.upstream.state == .running { break }
-                if status.executedGTIDSet != last { (last, lastAt) = (status.executedGTIDSet, .now) }
-                guard .now < lastAt + .seconds(status.upstream.state == .running ? 120 : 15) else {
+                if status.executedGTIDSet != last { (last, lastAt) = (status.executedGTIDSet, Deadline.now) }
+                guard Deadline.now < lastAt + .seconds(status.upstream.state == .running ? 120 : 15) else {
                     throw ToolError(
                         .failure,
                         "\(addition.name) is not registered, because the cluster cannot read its binlogs: \(status.upstream.reason ?? "nothing arrives")",
                         hint: "see kingbus-ctl status")
                 }
-                if !isReported, .now > begin + .seconds(3) {
+                if !isReported, Deadline.now > begin + .seconds(3) {
                     report("the cluster first reads the binlogs of \(addition.name); \(Wording.transactions(missing.count)) to go")
                     isReported = true
                 }
                 await Deadline.pause(for: Self.pollInterval)
             }
             // The server has committed more in the meantime.
-            if .now < begin + .seconds(1) { return }
+            if Deadline.now < begin + .seconds(1) { return }
         }
     }
 }
@@ -122,7 +122,7 @@ extension AdminClient {
         let status = try await call(API.status)
         let wanted = try status.set(status.executedGTIDSet)
         var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))
-        var (fewest, reportAt) = (UInt64.max, ContinuousClock.now + .seconds(3))
+        var (fewest, reportAt) = (UInt64.max, Deadline.now + .seconds(3))
         while true {
             let server = try await call(API.servers).servers.first { $0.name == name }
             if let text = server?.missingGTIDSet {
@@ -132,9 +132,9 @@ extension AdminClient {
                     fewest = count
                     deadline.restart()
                 }
-                if .now > reportAt {
+                if Deadline.now > reportAt {
                     report("\(name) catches up; \(Wording.transactions(count)) to go")
-                    reportAt = .now + .seconds(30)
+                    reportAt = Deadline.now + .seconds(30)
                 }
             }
             guard await deadline.pause() else {

@@ -45,7 +45,7 @@ struct PitrRun {
     private func waitForCut(from first: HostPort) async throws(ToolError) {
         var watch = PitrWatch(plan, clusterUUID: nodes.clusterUUID, nodeCount: nodes.ports.count)
         var node = first
-        let (start, rate, missing) = (ContinuousClock.now, ProgressRate(), plan.missing)
+        let (start, rate, missing) = (Deadline.now, ProgressRate(), plan.missing)
         let hasTerminal = isatty(STDERR_FILENO) == 1
         var nextReport = Self.reportInterval
         var stall = (done: UInt64(0), since: Duration.zero, text: String?.none)
@@ -53,7 +53,7 @@ struct PitrRun {
         while true {
             guard !isInterrupted(), !Task.isCancelled else { throw interruption() }
             let sample = try sample()
-            let now = ContinuousClock.now - start
+            let now = Deadline.now - start
             switch watch.take(sample, at: now) {
             case .wait: break
             case .finish: return

@@ -1,4 +1,5 @@
 import Common
+import Job
 import LogFormat
 import MySQLClient
 import MySQLWire
@@ -94,9 +95,9 @@ final class RepairParts: UndoSchedule {
         guard !all.isEmpty else { return }
         guard let writing else { return try preview(all) }
         if !isOneTransaction { writing.replicas.wait() }
-        let start = MonotonicTime.now
+        let start = Deadline.now
         try repair(all, writing)
-        let fitting = UInt64(all.count) * Self.partMilliseconds / max(1, UInt64(MonotonicTime.now.seconds(since: start) * 1000))
+        let fitting = UInt64(all.count) * Self.partMilliseconds / max(1, UInt64((Deadline.now - start) / .milliseconds(1)))
         guard all.count >= partRows || fitting < all.count else { return }
         partRows = max(1, min(Int(clamping: fitting), 2 * partRows, context.settings.partRows ?? .max, Self.maxPartRows))
     }
@@ -149,7 +150,7 @@ final class RepairParts: UndoSchedule {
     // MARK: - The repair
 
     private func repair(_ range: Range<Int>, _ writing: Writing) throws(ToolError) {
-        let deadline = MonotonicTime.inMilliseconds(writing.lockSeconds * 1000)
+        let deadline = Deadline(after: .seconds(writing.lockSeconds))
         var hasReportedLock = false
         while true {
             do throws(ToolError) { return try attempt(range, writing) } catch {
@@ -159,7 +160,7 @@ final class RepairParts: UndoSchedule {
                 guard range.count == 1 else { break }
                 if error.code == .conflict { return try list(range.lowerBound, .conflict(.refused(error.conflictText)), writing) }
                 guard isLock else { throw error.located(at: undoer.changes[range.lowerBound].source.place) }
-                guard MonotonicTime.now < deadline else { throw locked(error) }
+                guard !deadline.hasPassed else { throw locked(error) }
                 if !hasReportedLock {
                     let table = undoer.changes[range.lowerBound].table.layout.name.quoted
                     context.logLine(.notice, "waiting for \(table), \(undoer.shownKey(of: range.lowerBound)): \(target.lockHolders())")
