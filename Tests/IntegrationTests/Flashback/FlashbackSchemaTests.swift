@@ -99,6 +99,8 @@ extension IntegrationTests {
             }
             try await server.query("FLUSH BINARY LOGS")
             #expect(try await server.query("SELECT COUNT(*), SUM(p IS NULL) FROM fb.c") == "1\t1\n")
+            // A server's limit for answers must not hide the foreign key.
+            try await server.query("SET GLOBAL sql_select_limit = 2")
             for output in ["sql", "binlog"] {
                 let check = ["--check", "--output", output] + schema
                 let delete = try await Self.flashback(check + [files[0]])

@@ -69,6 +69,8 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
                 options.programName = tool
                 options.maxResultBytes = Self.maxFileBytes
                 let connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
+                // A limit for answers would hide tables and their foreign keys.
+                try connection.use(.definitions(lockWaitSeconds: Int(options.answerTimeoutMilliseconds / 1000)))
                 let time = try connection.query("SELECT UNIX_TIMESTAMP()").text(row: 0, column: 0).flatMap { UInt32($0) }
                 self.init(
                     rewrite.renamed(try connection.databaseSchema()), of: url.withoutPassword, isLive: true, time: time, rewrite: rewrite,
