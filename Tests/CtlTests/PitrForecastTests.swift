@@ -46,7 +46,9 @@ import Testing
     }
 
     /// - Parameter log: statements, or `rows shop.orders`. The first one is transaction 11, committed at 11 hours after 1970.
-    private func forecast(_ log: [String], has tables: [String] = ["shop.orders"], filter: ReplayFilter? = nil) throws -> PitrForecast {
+    private func forecast(
+        _ log: [String], in database: String = "shop", has tables: [String] = ["shop.orders"], filter: ReplayFilter? = nil
+    ) throws -> PitrForecast {
         var analysis = LogAnalysis(ignoresLetterCase: false)
         for (number, text) in zip(UInt64(11)..., log) {
             let (gtid, time) = (try GTID(parsing: "\(Self.source):\(number)"), number * 3_600_000_000)
@@ -55,7 +57,7 @@ import Testing
                 continue
             }
             var bytes: [UInt8] = []
-            QueryEvent.encode(text.utf8, database: "shop".utf8, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
+            QueryEvent.encode(text.utf8, database: database.utf8, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
             analysis.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: time)
         }
         let names = tables.map(Self.table)
@@ -149,6 +151,17 @@ import Testing
         #expect(try refusal(forecast(["rows shop.stock"])).contains("not fully loaded"))
         let primary = Set(["shop", "shop.orders", "shop.t", "shop.stock", "crm"].map(Self.table))
         #expect(try forecast(["CREATE TABLE t (a INT)"]).lacking(of: primary) == Set(["shop.stock", "crm"].map(Self.table)))
+    }
+
+    @Test("the databases of an earlier repair or restore need not be in the backup, but one with a table that may be old must")
+    func ensuredDatabase() throws {
+        func outcome(_ database: String, _ creation: String) throws -> String {
+            let log = ["CREATE DATABASE IF NOT EXISTS \(database)", "\(creation) \(database).t (a INT)", "rows \(database).t"]
+            return refusal(try forecast(log, in: database))
+        }
+        #expect(try outcome("shop_restored", "CREATE TABLE") == "accepted")
+        #expect(try outcome("kingbus_flashback", "CREATE TABLE IF NOT EXISTS") == "accepted")
+        #expect(try outcome("crm", "CREATE TABLE IF NOT EXISTS").contains("it lacks tables that the log changes: crm.t"))
     }
 
     @Test("the commit of an XA transaction that the backup lacks is never offered for --skip")

@@ -102,7 +102,7 @@ struct PitrForecast {
         let absent = analysis.needed.keys.filter {
             !$0.table.isEmpty && !contents.tables.contains($0) && analysis.rowStatements[$0.database] == nil
         }
-        let missing = Set(absent + analysis.created.filter { !databases.contains($0.database) }).filter(includes).sorted()
+        let missing = Set(absent + analysis.created.filter { !databases.contains($0.database) && !isNew($0) }).filter(includes).sorted()
         guard !missing.isEmpty else { return }
         let own = contents.databases.subtracting(SQLText.systemDatabases)
         let hint =
@@ -112,6 +112,13 @@ struct PitrForecast {
                 ? "the backup is not fully loaded, or was made without them; load all of it on an empty server"
                 : "the backup is not fully loaded, or has only some databases; in that case, recover only them: \(ReplayFilter(databases: Array(own)).optionText)"
         throw .refusal("it lacks tables that the log changes: \(missing.map(\.plainText).briefList)", hint)
+    }
+
+    /// Whether the log creates a table and its database, and no rows of it can be missing. After two statements with IF NOT EXISTS, the table may
+    /// be older than a backup that has only other databases. For the progress of `flashback`, that does no harm.
+    private func isNew(_ table: TableName) -> Bool {
+        analysis.ensuredDatabases.contains(table.database)
+            && (!analysis.mayHaveExisted.contains(table) || table.database == progressDatabase)
     }
 
     private func checkXA() throws(ToolError) {

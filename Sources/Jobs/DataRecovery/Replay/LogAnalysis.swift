@@ -50,6 +50,8 @@ struct LogAnalysis: LogVisitor {
     private(set) var dropped: Set<TableName> = []
     /// What the log creates with IF NOT EXISTS, although it may have existed. MySQL logs that statement in both cases.
     private(set) var mayHaveExisted: Set<TableName> = []
+    /// The databases that the log creates with IF NOT EXISTS. They are not in ``created``, because their tables may be older.
+    private(set) var ensuredDatabases: Set<String> = []
     /// The tables that the log drops without IF EXISTS, and has not created.
     private(set) var droppedOld: Set<TableName> = []
     /// The former and the new names of renamed tables.
@@ -112,6 +114,7 @@ struct LogAnalysis: LogVisitor {
         if object == "DATABASE" || object == "SCHEMA" {
             // MySQL logs it with that database as the default one.
             databaseStatements[folded(query.database.string), default: GTIDSet()].insert(gtid)
+            if verb == "CREATE", statement.outline.isConditional { ensuredDatabases.insert(folded(query.database.string)) }
         }
         let definition = TableStatement(query, isMariaDB: false)
         take(definition?.effects ?? [], of: statement)

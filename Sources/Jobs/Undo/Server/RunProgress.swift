@@ -1,4 +1,5 @@
 import Common
+import Job
 import MySQLClient
 import MySQLWire
 
@@ -8,7 +9,7 @@ import MySQLWire
 /// The row of a run stays after its end, so that the same command does not undo anything twice. The row of a `--repair` has 0
 /// `transactions`, and counts its parts.
 struct RunProgress {
-    static let database = "kingbus_flashback"
+    static let database = progressDatabase
     /// For runs with `--disable-log-bin`. The server does not log them, so they must not change ``database``, which replicas may have too.
     static let localDatabase = "kingbus_flashback_local"
     static let tableName = "progress"
