@@ -50,5 +50,7 @@ import Testing
         job.outputFile = folder.path("undo")
         #expect(try job.run() == .done)
         #expect(((try? folder.bytes("undo")) == nil) == isDryRun)
+        job.outputFile = folder.path("none/undo")
+        #expect(throws: ToolError.self) { try job.run() }
     }
 }

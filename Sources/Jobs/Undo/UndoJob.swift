@@ -63,7 +63,11 @@ package struct UndoJob {
         guard let target else { return try run(on: nil) }
         if mode.isRewind { return try rewind(target) }
         let server = try connect(to: target, isLogged: target.isLogged)
-        if mode.changesRows, target.isLogged, !dialogue.isDryRun { try server.checkIsPrimary() }
+        do throws(ToolError) { if mode.changesRows, target.isLogged { try server.checkIsPrimary() } } catch {
+            // A replica is a good place for a preview.
+            guard dialogue.isDryRun else { throw error }
+            logLine(.warning, "without --dry-run, this is refused: \(error.reason)")
+        }
         return mode == .repair ? try repair(on: server) : try run(on: server)
     }
 
@@ -112,6 +116,10 @@ package struct UndoJob {
 
     private func write(_ plan: Plan, _ undo: UndoEngine, transactionCount: UInt64) throws(ToolError) {
         guard dialogue.isDryRun else { return try undo.write(plan, to: outputFile) }
+        if let outputFile {
+            // It is removed at once, because it is not finished.
+            _ = try OutputFile(path: outputFile, mode: OutputFile.mode(replacing: outputFile, inputs: plan.inputs.map(\.path)))
+        }
         // Stdout stays empty, because it may be piped into a client.
         try announce(plan, undo)
         logLine(.notice, "\(transactionCount.counting("transaction")) can be undone; nothing was written")

@@ -129,7 +129,7 @@ struct PitrCommand: LogCommand {
         let request = PitrRequest(
             time: time, until: until, timeZone: timeZone, before: before, skip: skip, databases: database, acceptedErrant: acceptErrant,
             workers: workers, isWithoutSync: noSync)
-        let job = try await PitrJob(request, on: mysql, from: source, in: dialogue) { () throws(ToolError) in
+        let job = try await PitrJob(request, on: mysql, from: source, isByHand: !isRun, in: dialogue) { () throws(ToolError) in
             try login.account(at: connection)
         }
         try await job.run(in: dialogue)

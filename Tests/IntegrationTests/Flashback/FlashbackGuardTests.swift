@@ -92,6 +92,8 @@ private struct GuardBench {
         let (source, replica) = server.tested.isMySQL8 ? ("REPLICATION SOURCE TO SOURCE", "REPLICA") : ("MASTER TO MASTER", "SLAVE")
         try await server.run("CHANGE \(source)_HOST='127.0.0.1'; SET GLOBAL read_only=ON;")
         #expect(try await apply([copy], 1).contains("replica of 127.0.0.1:"))
+        let preview = try await Command.flashback(["--apply", server.url, "--dry-run", copy])
+        #expect(preview.errors.contains("without --dry-run, this is refused"), "\(preview.errors)")
         try await server.run("SET GLOBAL read_only=OFF;")
         try await apply([copy])
         try await server.run("RESET \(replica) ALL;")

@@ -244,8 +244,11 @@ extension IntegrationTests {
             try await site.closeGate()
             let first = try site.beginPitr(options)
             try await site.waitAtGate()
-            let second = try await site.pitr(options + ["--run"])
-            #expect(second.errors.contains("another kingbus-ctl pitr works on it"), "\(second.errors)")
+            async let second = site.pitr(options + ["--run"])
+            async let dryRun = site.pitr(options + ["--run", "--dry-run"])
+            for result in try await [second, dryRun] {
+                #expect(result.errors.contains("another kingbus-ctl pitr works on it"), "\(result.errors)")
+            }
             let port = try await site.spare.sourcePort()
             await site.cluster.nodes.first { $0.mysqlPort == port }?.kill()
             try await site.openGate()

@@ -33,6 +33,10 @@ extension IntegrationTests {
             #expect(printed.status == .code(0) && printed.text.contains("SOURCE_PASSWORD='…'"), "\(printed)")
             #expect(try await second.query("SHOW REPLICA STATUS").isEmpty)
             let file = try node.folder.write(account.password, to: "replica-password")
+            let wrongFile = try node.folder.write("wrong", to: "wrong-password")
+            let trial = try await control(
+                node, "attach", url(second, user: "root"), "--run", "--dry-run", "--replica-password-file", wrongFile)
+            #expect(trial.status == .code(77), "\(trial)")
             let arguments = ["attach", url(second, user: "root"), "--run", "--replica-password-file", file, "--admin", node.adminURL]
             let late = try await Dialogue.agree(to: (Repository.program("kingbus-ctl"), arguments)) {
                 try await second.replicate(fromPort: first.port, starts: false)

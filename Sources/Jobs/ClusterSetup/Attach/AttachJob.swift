@@ -27,6 +27,7 @@ package struct AttachJob: PlannedJob {
     private let client: AdminClient
     private let attachment: Attachment
     private let user: String
+    private let isByHand: Bool
     private let readPassword: () throws(ToolError) -> String
 
     /// With … for the password.
@@ -57,12 +58,14 @@ package struct AttachJob: PlannedJob {
         self.client = client
         self.attachment = attachment
         self.user = user
+        self.isByHand = isByHand
         self.readPassword = readPassword
     }
 
     /// A dry run prints the statements as a script.
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         guard !dialogue.isDryRun else {
+            if !isByHand { _ = try tryLogin(try readPassword(), dialogue) }
             try dialogue.print(result: result(source: nil)) { shownStatements.map { $0 + ";\n" }.joined() }
             return false
         }

@@ -7,10 +7,11 @@ package struct PitrAbortJob: PlannedJob {
     private let mysql: MySQLSession
     private let server: RestoredServer
 
-    /// - Throws: also if another command works on the server, unless this is a dry run.
+    /// - Throws: also if another command works on the server.
     package init(on mysql: MySQLSession, in dialogue: Dialogue) throws(ToolError) {
         self.mysql = mysql
-        server = try RestoredServer.read(in: mysql, locks: !dialogue.isDryRun)
+        try RestoredServer.lock(in: mysql, isDryRun: dialogue.isDryRun)
+        server = try mysql.read(RestoredServer.init(of:))
     }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {

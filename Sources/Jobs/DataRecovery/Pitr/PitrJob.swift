@@ -25,13 +25,16 @@ package struct PitrJob: PlannedJob {
 
     /// Checks the server, and reads the log up to the cut.
     ///
-    /// - Parameter login: returns the user at the cluster's nodes, and may ask for its password.
+    /// - Parameters:
+    ///   - isByHand: whether the statements are only printed. Another command may work on the server then.
+    ///   - login: returns the user at the cluster's nodes, and may ask for its password.
     /// - Throws: if the server may be in use, or cannot reach the cut exactly.
     package init(
-        _ request: PitrRequest, on mysql: MySQLSession, from source: LogSource, in dialogue: Dialogue,
+        _ request: PitrRequest, on mysql: MySQLSession, from source: LogSource, isByHand: Bool = false, in dialogue: Dialogue,
         login: () throws(ToolError) -> LogSource.Login
     ) async throws(ToolError) {
-        let restored = try RestoredServer.read(in: mysql, locks: !dialogue.isDryRun)
+        if !isByHand { try RestoredServer.lock(in: mysql, isDryRun: dialogue.isDryRun) }
+        let restored = try mysql.read(RestoredServer.init(of:))
         let client = source.client
         let status: StatusAnswer = try await client.call(API.status)
         let registered = status.hasServers ? try await client.call(API.servers).servers : []

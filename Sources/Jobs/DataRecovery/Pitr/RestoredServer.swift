@@ -54,16 +54,14 @@ extension RestoredServer {
     /// A killed command keeps its lock until its last statement ends.
     private static let lockSeconds = 10
 
-    /// Asks the server for `pitr`.
-    ///
-    /// - Parameter locks: whether to make sure first that no other command works on it. The lock ends with the session.
-    static func read(in session: MySQLSession, locks: Bool) throws(ToolError) -> RestoredServer {
-        if locks, try session.value("SELECT GET_LOCK('\(PitrPlan.channel)', \(lockSeconds))") != "1" {
+    /// Makes sure that no other `pitr` works on the server. The lock ends with the session, or at once in a dry run.
+    static func lock(in session: MySQLSession, isDryRun: Bool) throws(ToolError) {
+        guard try session.value("SELECT GET_LOCK('\(PitrPlan.channel)', \(lockSeconds))") == "1" else {
             throw .refusal(
                 "another kingbus-ctl pitr works on it",
                 "wait for it, or end it; SELECT IS_USED_LOCK('\(PitrPlan.channel)') shows its connection there")
         }
-        return try session.read(RestoredServer.init(of:))
+        if isDryRun { try session.query("DO RELEASE_LOCK('\(PitrPlan.channel)')") }
     }
 
     /// Asks the server. Nothing is changed there.
