@@ -18,8 +18,9 @@ extension IntegrationTests {
         func flippedBit() async throws {
             let servers = try await start()
             let leader = try await servers.cluster.waitForLeader()
-            for node in [try #require(servers.cluster.others(than: leader.name).first), leader] {
-                let path = try node.segmentFiles[2]
+            // A node that gives a copy checks its own file soon after, so each node gets its damage in another segment.
+            for (node, place) in [(try #require(servers.cluster.others(than: leader.name).first), 2), (leader, 3)] {
+                let path = try node.segmentFiles[place]
                 // Otherwise the node could meet the damage before the reader does.
                 let index = path.replacing("/segments/", with: "/index/").replacing(".binlog", with: ".index")
                 try await eventually("\(node.name) to index \(path)") { FileManager.default.fileExists(atPath: index) }
