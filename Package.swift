@@ -332,7 +332,10 @@ let package = Package(
 // scripts/test optimises the modules in which its tests spend their time ("hot"). Its long run checks times, and must meet what only an optimiser
 // does, so it optimises the whole product ("all"). Packages that depend on this one never see the flag.
 if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
-    let hot = ["CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "TestSupport"]
+    let hot = [
+        "CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "NodeArchive", "NodeFailover", "NodeServing",
+        "NodeUpstream", "TestSupport",
+    ]
     let all = package.targets.filter { $0.type == .regular || $0.type == .executable }.map(\.name) + ["SimulationTests"]
     // A change of a job must be tested within two minutes, so these are compiled file by file; see scripts/swiftc.
     let jobs = ["DataRecovery", "ClusterSetup", "Undo", "kingbus-ctl", "CtlTests", "FlashbackTests", "JobTests", "IntegrationTests"]
