@@ -344,7 +344,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             view.answeredAt = cluster?.timeOfLastAnswer(of: primary.name)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
         }
-        view.isPulling = upstream.status.state == .running
+        let pull = upstream.status
+        view.isPulling = pull.state == .running && pull.fullDisks.isEmpty
         view.address = address
         view.requested = Set(monitor.locked { shared.requested })
         view.featureLevel = state.settings.featureLevel

@@ -143,4 +143,16 @@ struct OpeningTests {
         memory.began(.restoreReplica, for: "db2")
         #expect(decide(at: 4, hasTask: true).1)
     }
+
+    @Test func `commits wait for the cluster again only when it has all that the primary can send`() {
+        func next(executed: String, purged: String = "") -> FailoverDecision.Action {
+            ServerSamples.overview(seen: { view in
+                view.facts["db1"]!.waitsForACK = false
+                (view.facts["db1"]!.executed, view.facts["db1"]!.purged) = (ServerSamples.set(executed), ServerSamples.set(purged))
+            }).decision.next
+        }
+        #expect(next(executed: "db1:1-500") == .wait(for: ""))
+        #expect(next(executed: "db1:1-10") == .perform(.restoreWaiting, on: "db1"))
+        #expect(next(executed: "db1:1-10,db3:1-50", purged: "db3:1-50") == .perform(.restoreWaiting, on: "db1"))
+    }
 }

@@ -38,7 +38,7 @@ package struct FailoverDecision {
         package var lossRisk: String?
         /// The time of that answer, in seconds since 1970 by the primary's clock.
         package var answeredAt: UInt64?
-        /// Whether the cluster pulls from the primary at the moment.
+        /// Whether the cluster pulls from the primary at the moment, and has space to store what it gets.
         package var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
         package var isBarred = false
@@ -248,8 +248,11 @@ package struct FailoverDecision {
         }
         // Somebody has changed settings that Kingbus made when it opened the server.
         guard !view.restored.contains(name) else { return nil }
-        // Without a connection, commits would wait for an ACK that nobody sends.
-        if view.isPulling, !facts.waitsForACK || !facts.wrongSemiSyncSettings.isEmpty { return .perform(.restoreWaiting, on: name) }
+        // Without a connection, commits would wait for an ACK that nobody sends. With a backlog, they would wait until all of it is stored.
+        let hasCaughtUp = facts.executed.subtracting(facts.purged).isSubset(of: view.log)
+        if view.isPulling, facts.waitsForACK ? !facts.wrongSemiSyncSettings.isEmpty : hasCaughtUp {
+            return .perform(.restoreWaiting, on: name)
+        }
         guard facts.startsClosed else { return .perform(.restorePrimary, on: name) }
         let looksBroken = facts.channel?.hasPosition == true && facts.grants?.has("RELOAD") == true && !facts.hasLock
         return looksBroken ? .perform(.resetChannel, on: name) : nil

@@ -193,7 +193,7 @@ extension ServerOverview {
                 ? "Switch rpl_semi_sync_replica_enabled off on all other replicas of it."
                 : settings.maintenanceOfPrimary(at: view.now) != nil
                     ? "Kingbus corrects this by itself after the maintenance."
-                    : "Kingbus corrects this by itself while it reads from the primary.")
+                    : "Kingbus corrects this by itself when it has stored all that the primary has committed.")
     }
 
     /// Why the primary would not be replaced within seconds, although a person expects that.
