@@ -155,4 +155,23 @@ struct OpeningTests {
         #expect(next(executed: "db1:1-10") == .perform(.restoreWaiting, on: "db1"))
         #expect(next(executed: "db1:1-10,db3:1-50", purged: "db3:1-50") == .perform(.restoreWaiting, on: "db1"))
     }
+
+    @Test func `a writable replica with the priority 0 keeps no primary closed, unless it has stopped replicating`() {
+        func next(priority: UInt64, isReplicating: Bool) -> FailoverDecision.Action {
+            Self.next { settings in
+                var server = settings.failover["db3"]!
+                server.priority = priority
+                settings.register(server, at: 1)
+            } seen: { view in
+                (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+                view.facts["db3"]!.isReadOnly = false
+                view.facts["db3"]!.executed.formUnion(ServerSamples.set("db3:1"))
+                if !isReplicating { Self.takeOut("db3", &view) }
+                view.backingOff = ["db3"]
+            }
+        }
+        #expect(next(priority: 0, isReplicating: true) == .perform(.open, on: "db1"))
+        #expect(next(priority: 0, isReplicating: false) == .wait(for: "db3 to become read-only"))
+        #expect(next(priority: 50, isReplicating: true) == .wait(for: "db3 to become read-only"))
+    }
 }

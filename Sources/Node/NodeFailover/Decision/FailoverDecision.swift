@@ -292,11 +292,14 @@ package struct FailoverDecision {
 
     // MARK: - Only one server accepts writes
 
-    /// The replicas that accept writes. Former primaries are not among them: their commits wait, and Kingbus closes them.
+    /// The replicas that accept writes, and may be taken for the primary. Former primaries are not among them: their commits wait, and Kingbus
+    /// closes them. Nor is a server with the priority 0 that still replicates, such as one for reports with tables of its own.
     private func writableServers(besides excluded: Set<String>) -> [String] {
-        view.settings.servers.filter {
-            !excluded.contains($0.name) && [.member, .held].contains($0.standing)
-                && (observed($0.name) ?? view.unsettled[$0.name])?.isReadOnly == false
+        view.settings.servers.filter { server in
+            guard !excluded.contains(server.name), [.member, .held].contains(server.standing),
+                let facts = observed(server.name) ?? view.unsettled[server.name]
+            else { return false }
+            return !facts.isReadOnly && (server.priority > 0 || !facts.isReplicating)
         }
         .map(\.name)
     }
