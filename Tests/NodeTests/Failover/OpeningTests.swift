@@ -174,4 +174,22 @@ struct OpeningTests {
         #expect(next(priority: 0, isReplicating: false) == .wait(for: "db3 to become read-only"))
         #expect(next(priority: 50, isReplicating: true) == .wait(for: "db3 to become read-only"))
     }
+
+    @Test func `a failover ends what blocks the applier of the chosen server, unless another server has everything`() {
+        func next(stalledFor seconds: Int64, hasOther: Bool = false) -> FailoverDecision.Action {
+            Self.next(Self.chosen(.silence)) { view in
+                view.facts["db1"] = nil
+                if !hasOther { view.facts["db3"] = nil }
+                view.facts["db2"]!.executed = ServerSamples.set("db1:1-9")
+                var progress = ServerProgress()
+                for time in [0, seconds] {
+                    progress.take(view.facts["db2"]!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(time))
+                }
+                view.progress["db2"] = progress
+            }
+        }
+        #expect(next(stalledFor: 1) == .wait(for: "db2 to have everything"))
+        #expect(next(stalledFor: 2) == .perform(.endLocks, on: "db2"))
+        #expect(next(stalledFor: 2, hasOther: true) == .wait(for: "db2 to have everything"))
+    }
 }

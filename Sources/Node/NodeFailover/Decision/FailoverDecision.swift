@@ -162,6 +162,8 @@ package struct FailoverDecision {
     static let receivingTimeout = 1.0
     /// A candidate that does not answer for this long is given up, in seconds.
     static let candidateTimeout = 3.0
+    /// If a chosen server applies nothing for this long, the sessions that block its applier are ended, in seconds.
+    private static let blockedSeconds: UInt64 = 2
 
     let view: View
     /// ``View/facts``, without those of servers that Kingbus must not change.
@@ -374,8 +376,10 @@ package struct FailoverDecision {
             return reconcileReplicas() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
         }
         if let wait = waitForTask(of: name) { return wait }
-        // Writers would wait for the whole backup. A planned change goes back instead.
-        if facts.hasLock, facts.isReadOnly, view.plannedAge ?? .infinity >= Self.returnTimeout, !view.restored.contains(name) {
+        // A planned change goes back instead.
+        let mayEndLocks = facts.isReadOnly && view.plannedAge ?? .infinity >= Self.returnTimeout && !view.restored.contains(name)
+        // Writers would wait for the whole backup.
+        if facts.hasLock, mayEndLocks {
             let free = others.first { name != primary.target && hasEverything($0) && self.facts[$0]?.hasLock == false }
             return free.map { .change(.choose($0)) } ?? .perform(.endLocks, on: name)
         }
@@ -393,6 +397,12 @@ package struct FailoverDecision {
             let freer = hasFailed ? others.first : facts.isLocked ? others.first { self.facts[$0]?.isLocked == false } : nil
             if view.stepAge >= Self.candidateTimeout, let other = others.first(where: hasEverything) ?? freer {
                 return .change(.choose(other))
+            }
+            // A table lock, as mysqldump takes it, would keep writers waiting for the whole dump.
+            if view.progress[name]?.stalledSeconds ?? 0 >= Self.blockedSeconds, channel.isApplying, mayEndLocks,
+                !others.contains(where: hasEverything)
+            {
+                return .perform(.endLocks, on: name)
             }
             // If a leader died while it changed the source, the server may not receive at all.
             let isStopped = !channel.isReceiving || !channel.isApplying && channel.error.isEmpty

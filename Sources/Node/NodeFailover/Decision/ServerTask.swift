@@ -18,7 +18,7 @@ enum ServerTask: Hashable, Sendable {
     case restoreReplica
     /// End all writes, within seconds.
     case makeReadOnly
-    /// End the sessions of a backup, whose locks keep the server from becoming the primary.
+    /// End the sessions whose locks keep the server from becoming the primary.
     case endLocks
     /// Make the server receive from a node. The one that it uses now may be gone or cut off, and MySQL notices that late.
     case receive(from: HostPort)
@@ -139,7 +139,7 @@ extension ServerTask {
         case .endLocks:
             let ids = try session.endLocks()
             guard !ids.isEmpty else { return }
-            target.tools.logger.warning("\(target.name): sessions with the lock of a backup are ended: \(ids.joined(separator: ", "))")
+            target.tools.logger.warning("\(target.name): sessions whose locks delay the failover are ended: \(ids.joined(separator: ", "))")
         case .receive(let address):
             try session.createChannel(target.login)
             try session.receive(from: address)

@@ -108,7 +108,7 @@ struct ServerSession {
         return ToolError(error)
     }
 
-    private func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
+    func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
 
     /// A function that gives a variable of semi-synchronous replication the name that the server's plugin has for it.
     ///
@@ -184,18 +184,6 @@ struct ServerSession {
     func endReplication() throws(ServerTaskError) {
         try run("STOP REPLICA")
         try secureStart()
-    }
-
-    /// Ends the sessions that hold a backup lock or a global read lock, or wait for one.
-    ///
-    /// - Returns: their ids.
-    func endLocks() throws(ServerTaskError) -> [String] {
-        let holders = try run(
-            "SELECT DISTINCT t.processlist_id FROM performance_schema.metadata_locks l JOIN performance_schema.threads t ON t.thread_id = "
-                + "l.owner_thread_id WHERE l.object_type IN ('BACKUP LOCK', 'GLOBAL') AND l.lock_type = 'SHARED'")
-        let ids = holders.rows.indices.compactMap { holders.text(row: $0, column: 0) }
-        for id in ids { kill(id) }
-        return ids
     }
 
     /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former
