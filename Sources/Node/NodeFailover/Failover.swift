@@ -24,6 +24,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var status = FailoverStatus()
         /// See ``Failover/missedCandidates``.
         var lacksCandidate = false
+        /// That of the last decision, so that the status and a person's request judge the candidates as the leader does.
+        var evidence: [String: FailoverDecision.Evidence] = [:]
         /// Whether a change of the primary is under way, or the hook runs.
         var isChanging = false
         /// What ends each task that runs.
@@ -243,7 +245,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                 hookRunner?.keep(only: [])
                 stopTasks()
                 watch.hurry(false)
-                monitor.locked { (shared.status, shared.lacksCandidate) = (FailoverStatus(), false) }
+                monitor.locked { (shared.status, shared.lacksCandidate, shared.evidence) = (FailoverStatus(), false, [:]) }
             }
             guard role.isLeader else { continue }
             // One decision often allows the next at once.
@@ -270,7 +272,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         checkDump(view)
         let decision = FailoverDecision(view)
         let (action, lacksCandidate) = (decision.next, decision.lacksCandidate)
-        monitor.locked { shared.lacksCandidate = lacksCandidate }
+        monitor.locked { (shared.lacksCandidate, shared.evidence) = (lacksCandidate, view.evidence) }
         note {
             $0.keep(only: view.settings.servers.map(\.name))
             $0.decided(action, at: .now())
@@ -321,7 +323,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         if isNews { onChange() }
     }
 
-    /// The current view, without ``FailoverMemory``, which belongs to the thread. Any thread may call this function.
+    /// The current view. It has only the evidence of ``FailoverMemory``, which belongs to the thread. Any thread may call this function.
     package func view() -> FailoverDecision.View {
         view(of: watch.answers)
     }
@@ -347,7 +349,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let pull = upstream.status
         view.isPulling = pull.state == .running && pull.fullDisks.isEmpty
         view.address = address
-        view.requested = Set(monitor.locked { shared.requested })
+        (view.requested, view.evidence) = monitor.locked { (Set(shared.requested), shared.evidence) }
         view.featureLevel = state.settings.featureLevel
         view.now = UnixTime.now.seconds
         return view

@@ -192,4 +192,22 @@ struct OpeningTests {
         #expect(next(stalledFor: 2) == .perform(.endLocks, on: "db2"))
         #expect(next(stalledFor: 2, hasOther: true) == .wait(for: "db2 to have everything"))
     }
+
+    @Test func `a replica whose own transactions change no data replaces a lost primary, also after a change of the leader`() {
+        let own = ServerSamples.set("db2:1")
+        func next(_ change: (inout ClusterSettings) -> Void, _ evidence: FailoverDecision.Evidence?) -> FailoverDecision.Action {
+            Self.next(change) { view in
+                (view.facts["db1"], view.facts["db3"], view.isPrimarySilent, view.evidence["db2"]) = (nil, nil, true, evidence)
+                view.facts["db2"]!.executed.formUnion(own)
+            }
+        }
+        func automatic(_ settings: inout ClusterSettings) { settings.failover.isAutomatic = true }
+        func closed(_ settings: inout ClusterSettings) { _ = settings.closePrimary(of: 1, because: .silence, at: 1) }
+        let examine = FailoverDecision.Action.perform(.examine(own, unprovedReason: "somebody has written to this replica"), on: "db2")
+        for step in [automatic, closed, Self.chosen(.silence)] { #expect(next(step, nil) == examine) }
+        #expect(next(automatic, .init(expendable: own)) == .change(.close(.silence)))
+        #expect(next(closed, .init(expendable: own)) == .change(.choose("db2")))
+        #expect(next(Self.chosen(.silence), .init(expendable: own)) == .perform(.endReplication, on: "db2"))
+        #expect(next(closed, .init(reasonToHold: "it has changed rows")) == .wait(for: FailoverDecision.anyCandidate))
+    }
 }

@@ -89,7 +89,9 @@ extension FailoverDecision {
         guard lostTransactions(of: server, facts).isEmpty, view.forgotten(by: server.name).isEmpty else {
             return "it has lost transactions that it committed itself"
         }
-        let surplus = facts.executed.subtracting(view.log)
+        // At a replica, only transactions that change no data are expendable.
+        let harmless = server.standing == .member ? view.evidence[server.name]?.expendable : nil
+        let surplus = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
         guard surplus.isEmpty || canReturn(server, facts) else {
             return "it has transactions that the cluster does not have: \(surplus.brief)"
         }

@@ -68,6 +68,19 @@ extension FailoverDecision {
 
     // MARK: - Replicas
 
+    private static let writtenToReplica = "somebody has written to this replica"
+
+    /// Finds out whether the transactions that only a candidate has change no data. Then it can become the primary, and the cluster pulls them.
+    ///
+    /// - Returns: nil if it has none, or if that is known.
+    func examineOwnTransactions(of server: RegisteredServer) -> Action? {
+        guard server.standing == .member, server.priority > 0, let facts = facts[server.name], facts.isReadOnly,
+            view.running[server.name] == nil, !view.backingOff.contains(server.name), view.evidence[server.name]?.reasonToHold == nil
+        else { return nil }
+        return prove(
+            facts.executed.subtracting(view.log).committed(at: facts.serverUUID), at: server, unprovedReason: Self.writtenToReplica)
+    }
+
     func keep(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         if let gap = view.progress[server.name]?.gap, !gap.isEmpty {
             let copy = Remedy(needsCopy: true).hint(at: server.name)
@@ -83,8 +96,9 @@ extension FailoverDecision {
             facts.channel?.sourceUUID != primary.serverUUID || errant != errant.committed(at: primary.serverUUID)
         {
             // FLUSH PRIVILEGES, for example, gets a GTID in spite of super_read_only.
-            return prove(errant, at: server, unprovedReason: "somebody has written to this replica") ?? cover(errant, of: server)
+            return prove(errant, at: server, unprovedReason: Self.writtenToReplica) ?? cover(errant, of: server)
         }
+        if view.settings.openPrimary == nil || view.isPrimarySilent, let action = examineOwnTransactions(of: server) { return action }
         if let action = move(server, facts) { return action }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
         return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil

@@ -373,6 +373,8 @@ package struct FailoverDecision {
             if let other = others.first { return .change(.choose(other)) }
         }
         guard let facts, isUsable, !view.backingOff.contains(name) else {
+            // A new leader does not know what the last one has found out.
+            if let action = view.settings[name].flatMap(examineOwnTransactions) { return action }
             return reconcileReplicas() ?? waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
         }
         if let wait = waitForTask(of: name) { return wait }

@@ -384,7 +384,7 @@ extension ServerOverview {
             return ServerAlert(
                 code: .serverUnsuitable,
                 predicate: "has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
-                hint: "Kingbus looks at them while there is a primary. See them with kingbus-ctl servers errant \(name).")
+                hint: "Kingbus looks at them, except in maintenance. See them with kingbus-ctl servers errant \(name).")
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
