@@ -79,6 +79,10 @@ extension UpstreamFailure {
         .accessDenied, .accessDeniedNoPassword, .accountBlocked, .accountLocked, .hostBlocked, .hostNotAllowed, .passwordExpired,
     ]
 
+    /// For each hint to change Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock of the accounts.
+    package static let accountCaution =
+        "If commits wait, begin with SET sql_log_bin = 0: otherwise the statement waits, too, and nobody can log in."
+
     /// The failure for a login that did not succeed.
     init(login failure: HandshakeFailure, as user: String, at endpoint: String) {
         if failure.code == .compressionRequired {
@@ -105,7 +109,7 @@ extension UpstreamFailure {
             let remedy =
                 code == .hostBlocked
                 ? "Unblock this node there: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
-                : "Let the account in there."
+                : "Let the account in there. \(Self.accountCaution)"
             self = .refused(
                 .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
                 hint: "\(remedy) \(again)"

@@ -178,6 +178,13 @@ import Testing
         #expect(overview.alerts.map(\.hint) == ["Run kingbus-ctl servers add db2 mysql://k@db2:3306 --password-file FILE."])
     }
 
+    @Test func `a locked account at the primary says that commits will stop, and how to unlock it without waiting`() {
+        var overview = ServerSamples.overview()
+        for name in ["db1", "db2"] { overview.loginFailures[name] = ClientError(.refused(.accountLocked), at: name, "Account is locked") }
+        #expect(overview.alerts.map { $0.message.contains("its commits stop") } == [true, false])
+        #expect(overview.alerts.map { $0.hint.contains("SET sql_log_bin = 0") } == [true, false])
+    }
+
     @Test func `advice is listed at its server, and is no alert`() {
         let overview = ServerSamples.overview(seen: { $0.facts["db2"]!.variables["performance_schema"] = "OFF" })
         #expect(

@@ -264,9 +264,12 @@ extension ServerOverview {
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
-            default: "If this stays, check the account of Kingbus there, and read the server's error log."
+            default:
+                "If this stays, check the account of Kingbus there, and read the server's error log."
+                    + (isPrimary(server) ? " \(UpstreamFailure.accountCaution)" : "")
             }
-        return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)", hint: hint)
+        let outlook = isPrimary(server) ? "; its commits stop when the nodes have used up their open connections" : ""
+        return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)\(outlook)", hint: hint)
     }
 
     private static func fullHint(_ name: String) -> String {
