@@ -108,6 +108,29 @@ extension IntegrationTests {
             withExtendedLifetime(disk) {}
         }
 
+        @Test(
+            "a disk that fills drops what the archive has, in spite of the limit and of a consumer that is away",
+            .enabled("needs to mount a file system") { await SmallDisk.isPermitted() })
+        func archivedFirst() async throws {
+            let archived = try await Site.forArchive(flags: ["--min-free", "4MiB", "--retain-bytes", "100GiB"])
+            let (cluster, node) = (archived.cluster, archived.cluster["n1"])
+            try FileManager.default.createDirectory(atPath: node.dataDirectory, withIntermediateDirectories: false)
+            let disk = try await SmallDisk(on: node.dataDirectory, bytes: 16 << 20)
+            try await cluster.startAll()
+            try await archived.setArchive()
+            try await cluster.control("consumers", "add", archived.account.name)
+            for _ in 0..<10 {
+                try await archived.write(megabytes: 2)
+                try await archived.waitUntilArchived()
+            }
+            let replica = try await MySQLServer.start("replica")
+            try await replica.replicate(fromPort: node.mysqlPort, as: archived.account)
+            try await replica.waitToApply(try await archived.primary.executedGTIDSet())
+            #expect(try await replica.tableChecksums("shop") == archived.primary.tableChecksums("shop"))
+            try await node.stop()
+            withExtendedLifetime(disk) {}
+        }
+
         @Test("a cluster from a copy is paused and says so, cannot resume while the original writes, and harms nothing")
         func secondCluster() async throws {
             let archived = try await Site.withArchive()

@@ -49,8 +49,8 @@ package struct Purger: Sendable {
         await rememberConsumers()
         await rememberHold()
         let settings = consensus.committed.snapshot.state.settings
-        guard settings.retainBytes != nil || settings.retainAge != nil else { return }
         do throws(AdminError) {
+            guard try await !dropArchived(settings), settings.retainBytes != nil || settings.retainAge != nil else { return }
             let plan = try await purgePlan { self.backupHold(of: $0, settings).count }
             try await carryOut(plan)
             if plan.floor == nil, settings.archive?.whenFull == .purge, plan.holding.contains(where: { $0.holder.kind == .archive }) {
@@ -59,6 +59,20 @@ package struct Purger: Sendable {
         } catch {
             logger.debug("nothing is purged: \(error.message)")
         }
+    }
+
+    /// Purges as many archived segments as give all members enough free space, whatever the limits and the consumers say. Readers get them from
+    /// the archive.
+    ///
+    /// - Returns: whether it has purged any.
+    private func dropArchived(_ settings: ClusterSettings) async throws(AdminError) -> Bool {
+        // The retention of the archive may have deleted segments that the nodes are meant to keep.
+        guard let archive = settings.archive, case let lacking = observer.clusterView().lackingBytes, lacking > 0,
+            let first = log.catalog.segments().first, archive.floor <= first.firstIndex
+        else { return false }
+        let plan = try await purgePlan(passesConsumers: true) { $0.count(freeing: lacking) }
+        try await carryOut(plan)
+        return plan.floor != nil
     }
 
     /// Longer than a node needs to delete purged files and to measure its disk again.
@@ -199,14 +213,15 @@ package struct Purger: Sendable {
     /// - Parameters:
     ///   - acceptsGap: whether segments may be purged that are not archived.
     ///   - passesBackup: whether segments may be purged that the proved backup needs; nil if `wanted` decides that.
+    ///   - passesConsumers: whether segments may be purged that consumers need within their limits.
     ///   - wanted: returns how many segments may be purged; may block.
     private func purgePlan(
-        acceptsGap: Bool = false, passesBackup: Bool? = nil, _ wanted: @escaping @Sendable ([LogPart]) -> Int
+        acceptsGap: Bool = false, passesBackup: Bool? = nil, passesConsumers: Bool = false, _ wanted: @escaping @Sendable ([LogPart]) -> Int
     ) async throws(AdminError) -> PurgePlan {
         let state = consensus.committed.snapshot.state
         let view = observer.clusterView()
         let parts = parts(upTo: state)
-        var holders = try view.logHolders(connected: Set(peers.reachable), state.settings.consumers)
+        var holders = try view.logHolders(connected: Set(peers.reachable), passesConsumers ? [] : state.settings.consumers)
         if let passesBackup, !state.settings.isBackupInArchive,
             let backup = LogHolder(backupOf: state.settings.drill, in: parts, isForced: passesBackup)
         {
