@@ -252,10 +252,12 @@ let package = Package(
 
         // MARK: - Tests
 
+        // Lets plain swift test run one test at a time.
+        .target(name: "CQuickRun", path: "Tests/CQuickRun", cSettings: cSettings),
         // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
         module("TestSupport", in: "Tests", ["Common", "LogFormat", "LogStore", "ObjectStore"]),
         // The layers of the sources, and the public declarations of the library.
-        tests("StructureTests", ["KingbusBinlog"], exclude: ["library.txt"]),
+        tests("StructureTests", ["CQuickRun", "KingbusBinlog"], exclude: ["library.txt"]),
         // The library, with bytes that real servers have written.
         tests(
             "CommonTests",

@@ -1,0 +1,1 @@
+// This target has no declarations. SwiftPM needs a header.
