@@ -112,6 +112,8 @@ let package = Package(
         module(
             "MySQLClient", in: "Sources/Shared",
             ["Common", "LogFormat", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, nioSSL, nioTLS]),
+        // Lets a primary commit without the cluster, for a node or for kingbus-ctl.
+        module("Bypass", in: "Sources/Shared", ["Common", "LogFormat", "MySQLClient", "MySQLWire"]),
         // Named objects in S3 or in a folder.
         module(
             "ObjectStore", in: "Sources/Shared",
@@ -165,7 +167,8 @@ let package = Package(
         module(
             "NodeFailover", in: "Sources/Node",
             [
-                "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeUpstream",
+                "BinlogReader", "Bypass", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus",
+                "NodeUpstream",
                 logging, nioCore, subprocess,
             ]),
         // The HTTP server: the table of routes, their description, and the live page.
@@ -192,7 +195,8 @@ let package = Package(
         module(
             "NodeOperations", in: "Sources/Node",
             [
-                "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive",
+                "Archive", "Bypass", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin",
+                "NodeArchive",
                 "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeStatus", "NodeUpstream",
                 "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
             ]),
@@ -208,10 +212,13 @@ let package = Package(
                 "Archive", "BinlogInput", "BinlogReader", "CLandlock", "ClusterAPI", "Common", "Job", "LogFormat", "LogStore",
                 "MySQLClient", "MySQLWire", "Networking", "NodeBase", "ObjectStore", "Terminal", nioCore, nioPosix,
             ]),
-        // kingbus-ctl apply, servers add --clone, attach and leave.
+        // kingbus-ctl apply, servers add --clone, attach, bypass and leave.
         module(
             "ClusterSetup", in: "Sources/Jobs",
-            ["Archive", "ClusterAPI", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Terminal"]),
+            [
+                "Archive", "Bypass", "ClusterAPI", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore",
+                "Terminal",
+            ]),
         // Undoes the row changes of a binlog: as SQL, as a binlog, or on a server.
         module(
             "Undo", in: "Sources/Jobs",
@@ -286,7 +293,8 @@ let package = Package(
         tests(
             "SimulationTests",
             [
-                "Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase", "NodeConsensus",
+                "Archive", "Bypass", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase",
+                "NodeConsensus",
                 "NodeFailover", "NodePeers", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "TestSupport", logging, nioCore,
                 nioEmbedded,
             ]),

@@ -84,6 +84,8 @@ package enum API {
     package static let maintenance: Route<NoParameters, MaintenanceListAnswer> = .init(.get, "/v1/maintenance")
     package static let beginMaintenance: Route<MaintenanceRequest, MaintenanceListAnswer> = .init(.put, "/v1/maintenance")
     package static let endMaintenance: Route<MaintenanceEnd, MaintenanceListAnswer> = .init(.delete, "/v1/maintenance")
+    package static let beginBypass: Route<BypassRequest, BypassAnswer> = .init(.post, "/v1/bypass")
+    package static let endBypass: Route<NoParameters, BypassAnswer> = .init(.delete, "/v1/bypass")
 
     // MARK: The archive and drills
 

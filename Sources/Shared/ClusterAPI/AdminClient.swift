@@ -246,6 +246,9 @@ package struct AdminClient: Sendable {
         known.cluster.withLock { $0 = (name ?? first?.id).map { ($0, name ?? first?.name) } }
     }
 
+    /// Like ``identify(named:)``, but asks no node, so that silent ones cause no delay.
+    package func require(cluster name: String) { known.cluster.withLock { $0 = (name, name) } }
+
     // MARK: - Requests
 
     private enum Probe: Sendable {
@@ -359,7 +362,7 @@ package struct AdminClient: Sendable {
     }
 
     /// The user who runs this program, as `name@machine`. A header may only have visible ASCII characters.
-    private static let person: String = {
+    package static let person: String = {
         let name = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) } ?? "\(getuid())"
         var host = [CChar](repeating: 0, count: 256)
         gethostname(&host, host.count - 1)

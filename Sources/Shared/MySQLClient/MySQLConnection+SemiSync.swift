@@ -3,6 +3,17 @@ import MySQLWire
 
 /// Dumps that end the waiting commits of a semi-synchronous server. The connection cannot be used after one of them.
 extension MySQLConnection {
+    /// The end of the binlog. The connection can still be used after this.
+    ///
+    /// - Throws: ``ClientError`` if the server does not report it.
+    package func binlogEnd() throws(ClientError) -> BinlogPosition {
+        let status = try query(ReplicationWords(of: ServerVersion(parsing: serverVersion)).showBinlogStatus)
+        guard !status.rows.isEmpty, let file = status.text(row: 0, column: 0),
+            let offset = status.text(row: 0, column: 1).flatMap({ UInt64($0) })
+        else { throw ClientError(.malformed, at: endpoint, "it does not report the end of its binary log") }
+        return BinlogPosition(file: file, offset: offset)
+    }
+
     /// Lets the server report all commits up to a position. MySQL counts the start of a semi-synchronous dump that names a file as an ACK.
     ///
     /// - Throws: ``ClientError`` if the dump does not begin.

@@ -9,10 +9,12 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case memberUnreachable = "member_unreachable"
     case memberOneWay = "member_one_way"
     case memberLink = "member_link"
+    case noStandby = "no_standby"
     case memberRefused = "member_refused"
     case memberRemoved = "member_removed"
     case memberOutdated = "member_outdated"
     case diskSpace = "disk_space"
+    case diskTooSmall = "disk_too_small"
     case diskStalled = "disk_stalled"
     case connectionLimit = "connection_limit"
     case userConnectionLimit = "user_connection_limit"
@@ -50,6 +52,10 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case primaryClosed = "primary_closed"
     case primaryStuck = "primary_stuck"
     case primarySemiSync = "primary_semi_sync"
+    case primaryPurged = "primary_purged"
+    case primaryLogin = "primary_login"
+    case largeTransaction = "large_transaction"
+    case bypass
     case noCandidate = "no_candidate"
     case failoverPaused = "failover_paused"
     case eventsDisabled = "events_disabled"
@@ -67,6 +73,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case serverOther = "server_other"
     case serverLeaving = "server_leaving"
     case replicaServerID = "replica_server_id"
+    case directReplica = "direct_replica"
 
     // MARK: The upstream
 

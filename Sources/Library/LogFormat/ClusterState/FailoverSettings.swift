@@ -28,6 +28,8 @@ public struct FailoverSettings: Hashable, Sendable {
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
     package internal(set) var maintenance: [Maintenance] = []
     package var scheduledEvents = ScheduledEvents()
+    /// The oldest first.
+    package internal(set) var bypasses: [BypassRecord] = []
 
     public init() {}
 

@@ -32,7 +32,8 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``ArchiveSettings``: the fields from 17 on. ``ClusterSettings``: the record of drills, the name, whether the cluster only
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
-    /// ``RegisteredServer``: the time of its last answer as the primary, and why it is held (fields 11 and 12).
+    /// ``RegisteredServer``: the time of its last answer as the primary, and why it is held (fields 11 and 12). ``ClusterSettings``:
+    /// bypasses (field 30).
     case seven = 7
 
     /// The highest level that this build reads and writes.
@@ -132,6 +133,7 @@ extension ClusterSettings {
         Addition("giving a server back", .six) { $0.failover.servers.contains(where: \.isLeaving) },
         Addition("the time of a primary's last answer", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
         Addition("the cause of a hold", .seven) { $0.failover.servers.contains { $0.holdCause != nil } },
+        Addition("the record of a bypass", .seven) { !$0.failover.bypasses.isEmpty },
     ]
 
     /// Something is set that some members cannot read.

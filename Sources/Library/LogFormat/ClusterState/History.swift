@@ -68,7 +68,7 @@ package struct HistoryEvent: Hashable, Sendable {
         package static let leaving = Kind(rawValue: "leaving")
         /// A planned change was given up or cancelled.
         package static let failed = Kind(rawValue: "failed")
-        /// Why the hook has cancelled a planned change. It follows ``failed``.
+        /// Why a planned change was given up or cancelled. It follows ``failed``.
         package static let cancelled = Kind(rawValue: "cancelled")
         package static let closed = Kind(rawValue: "closed")
         package static let chosen = Kind(rawValue: "chosen")
@@ -87,10 +87,12 @@ package struct HistoryEvent: Hashable, Sendable {
         package static let settings = Kind(rawValue: "settings")
         package static let member = Kind(rawValue: "member")
         package static let upstream = Kind(rawValue: "upstream")
+        /// A bypass has begun or ended.
+        package static let bypass = Kind(rawValue: "bypass")
 
         package static let allCases = [
             leaving, failed, closed, chosen, promoted, undone, held, rejoined, covered, events, maintenance, server, settings, member,
-            upstream, cancelled,
+            upstream, cancelled, bypass,
         ]
 
         /// Whether the leader runs the hook after such an event, with the kind's name as its argument.

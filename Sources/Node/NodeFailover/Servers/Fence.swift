@@ -154,11 +154,9 @@ extension ServerSession {
     }
 
     fileprivate func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
-        let status = try run(ReplicationWords(of: ServerVersion(parsing: connection.serverVersion)).showBinlogStatus)
-        guard !status.rows.isEmpty, let file = status.text(row: 0, column: 0),
-            let offset = status.text(row: 0, column: 1).flatMap({ UInt64($0) })
-        else { throw ServerTaskError(reason: "it does not report the end of its binary log") }
-        return BinlogPosition(file: file, offset: offset)
+        do throws(ClientError) { return try connection.binlogEnd() } catch {
+            throw ServerTaskError(reason: "the end of its binary log cannot be read: \(error.reason)")
+        }
     }
 
     /// The session cannot be used after this.

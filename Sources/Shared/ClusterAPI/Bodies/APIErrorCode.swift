@@ -188,6 +188,10 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case notPromoted = "not_promoted"
     /// Another maintenance is in effect.
     case maintenanceExists = "maintenance_exists"
+    /// A bypass could let two servers report commits, or lose some.
+    case bypassRefused = "bypass_refused"
+    /// Commits do not wait for the cluster, so the change needs force.
+    case bypassRunning = "bypass_running"
     /// The leader is still changing the server. Repeat the request.
     case handoverWorking = "handover_working"
 

@@ -68,6 +68,9 @@ package struct HandoverAnswer: APIObject {
     package var writable: Bool = false
     @Field("The transactions that it has.")
     package var executedGTIDSet: String = ""
+    /// Releases before 0.7.0 do not send it.
+    @Field("Only for a preparation: who reads its binlog, apart from the nodes and the registered servers.", .occasional)
+    package var readers: [ReaderAnswer]?
 
     package init() {}
 
@@ -76,5 +79,20 @@ package struct HandoverAnswer: APIObject {
         // Fallback for nodes before 0.7.0, which send no codes.
         guard let warningCodes, warningCodes.count == warnings.count else { return warnings.filter { !$0.contains("retention") } }
         return zip(warningCodes, warnings).filter { $0.0 != WarningCode.noRetention.rawValue }.map(\.1)
+    }
+}
+
+/// A replica or a tool that reads from a server itself, and not from the nodes.
+package struct ReaderAnswer: APIObject {
+    @Field("Its server_uuid. Null if it is not a MySQL server.")
+    package var serverUUID: String?
+    @Field("Names it, and says how to move it to the nodes.")
+    package var warning: String
+
+    package init() {}
+
+    package init(serverUUID: String?, warning: String) {
+        self.serverUUID = serverUUID
+        self.warning = warning
     }
 }

@@ -8,9 +8,12 @@ extension ObservedServer {
     /// While a CREATE USER or GRANT waits for its ACK, MySQL looks up no privileges, and these questions wait.
     ///
     /// - Throws: ``ClientError`` if an answer does not come or cannot be read. A missing privilege is a finding, not an error.
-    package init(of connection: MySQLConnection) throws(ClientError) {
+    package init(of connection: MySQLConnection) throws(ClientError) { try self.init(of: connection, isUnattended: false) }
+
+    /// The same, with a value for ``isUnattended``.
+    package init(of connection: MySQLConnection, isUnattended: Bool) throws(ClientError) {
         self.init()
-        version = connection.serverVersion
+        (version, self.isUnattended) = (connection.serverVersion, isUnattended)
         var refusal: ClientError?
         do throws(ClientError) { if isMySQL { try connection.use(.standard) } } catch {
             // A node of Kingbus greets with the version of its upstream. Only version_comment shows what it is.
@@ -46,6 +49,28 @@ extension ObservedServer {
         try readEvents(over: connection)
     }
 
+    /// Asks only for what a bypass needs: the role, the GTID sets, the replication and the mark. MySQL looks up no privileges for that.
+    ///
+    /// - Parameter connection: it has a standard session.
+    /// - Throws: ``ClientError``, also if the user may not ask for the replication.
+    package init(forBypass connection: MySQLConnection) throws(ClientError) {
+        self.init()
+        version = connection.serverVersion
+        let switches = ["read_only", "super_read_only", "offline_mode"]
+        variables = ["server_uuid": "", "sync_binlog": ""].merging(switches.map { ($0, "OFF") }) { $1 }
+        for name in [Requirement.semiSyncSwitch, ReplicationWords.oldName(of: Requirement.semiSyncSwitch)] {
+            do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(name)") } catch {
+                guard error.code == .server(.unknownSystemVariable) else { throw error }
+                continue
+            }
+            variables[name] = "OFF"
+            break
+        }
+        try readVariables(connection)
+        channels = ReplicationChannel.all(in: try connection.query(ReplicationWords(of: release).showStatus))
+        bypass = try BypassMark.read(at: connection)
+    }
+
     private var isMySQL: Bool { !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !isKingbus }
 
     /// Whether it is a node of a Kingbus cluster.
@@ -74,10 +99,12 @@ extension ObservedServer {
 
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
-        (variables, grants, lacksRole) = (newer.variables, newer.grants, newer.lacksRole)
+        (variables, grants, lacksRole, readers) = (newer.variables, newer.grants, newer.lacksRole, newer.readers)
         events = newer.events ?? events
         if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
-        (hasReportedWithoutACK, hasSavedSwitch, persisted) = (newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted)
+        (hasReportedWithoutACK, hasSavedSwitch, persisted) = (
+            newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted ?? (newer.isUnattended ? persisted : nil)
+        )
     }
 
     private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
@@ -86,7 +113,8 @@ extension ObservedServer {
         if !showsEvents { events = nil }
         // The list of all sessions can be long, so it is not read while commits end.
         if !waits {
-            if !isReadOnly, executed == before { try readSlowCommits(connection) } else { (slowCommits, isAwaitingACK) = ([], false) }
+            (slowCommits, isAwaitingACK, waitingAccountChange) = ([], false, nil)
+            if !isReadOnly, executed == before { try readSlowCommits(connection) }
         }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
         if release < ServerVersion(8, 0, 11) {
@@ -137,7 +165,7 @@ extension ObservedServer {
         // Without this privilege, the session that waits for an ACK could be hidden.
         let isVisible = release >= ServerVersion(8, 0, 26) && grants?.has("PROCESS") == true
         let sessions = isVisible ? try connection.query("SHOW PROCESSLIST") : ResultSet(columns: [])
-        (slowCommits, isAwaitingACK) = (sessions.slowCommits, sessions.isAwaitingACK)
+        (slowCommits, isAwaitingACK, waitingAccountChange) = (sessions.slowCommits, sessions.isAwaitingACK, sessions.waitingAccountChange)
         guard !slowCommits.isEmpty else { return }
         do throws(ClientError) {
             let rows = try connection.query(
@@ -163,7 +191,11 @@ extension ObservedServer {
         let values = "\(waits ? "SELECT" : Self.timedSelect) VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema"
         takeStatus(try connection.query("\(values).global_status WHERE VARIABLE_NAME IN (\(Self.list(Self.statusVariables)))"))
         // This table looks up a privilege in spite of the time limit. So it is left out while a commit may wait for its ACK.
-        if waits || !waitsForACK || owned.isEmpty { persisted = try connection.permitted("\(values).persisted_variables")?.namedValues }
+        // Without a role, a question that a GRANT has caught there also blocks SHOW PROCESSLIST and new dumps, and so the ACK for that GRANT.
+        let mayDeadlock = isUnattended && lacksRole && waitsForACK
+        if !mayDeadlock, waits || !waitsForACK || owned.isEmpty {
+            persisted = try connection.permitted("\(values).persisted_variables")?.namedValues
+        }
         // The statement reads and locks no row, but waits for a global read lock as every write does. The holder of such a lock is not visible
         // without performance_schema.
         do throws(ClientError) {
@@ -197,7 +229,7 @@ extension ObservedServer {
         """
 
     /// Returns 1 if a variable still has the value from the server's start. Every SET GLOBAL changes its source to DYNAMIC.
-    private static func savedSwitch(_ name: String) -> String {
+    package static func savedSwitch(_ name: String) -> String {
         "SELECT COUNT(*) FROM performance_schema.variables_info WHERE VARIABLE_NAME = '\(name)' AND VARIABLE_SOURCE <> 'DYNAMIC'"
     }
 
@@ -227,6 +259,22 @@ extension ResultSet {
     /// ``ObservedServer/isAwaitingACK``, from the answer to SHOW PROCESSLIST.
     package var isAwaitingACK: Bool {
         rows.indices.contains { text(row: $0, column: "State")?.hasPrefix("Waiting for semi-sync ACK") == true }
+    }
+
+    /// ``ObservedServer/waitingAccountChange``, from the answer to SHOW PROCESSLIST. The rest of the statement may have a password.
+    package var waitingAccountChange: String? {
+        guard isAwaitingACK else { return nil }
+        let statements = [
+            "CREATE USER", "ALTER USER", "DROP USER", "RENAME USER", "CREATE ROLE", "DROP ROLE", "GRANT", "REVOKE", "SET PASSWORD",
+            "SET DEFAULT ROLE",
+        ]
+        for row in rows.indices {
+            let state = text(row: row, column: "State") ?? ""
+            guard state.hasPrefix("Waiting for semi-sync ACK") || state == "waiting for handler commit" else { continue }
+            let words = (text(row: row, column: "Info") ?? "").uppercased().split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            if let statement = statements.first(where: { words.hasPrefix($0) }) { return statement }
+        }
+        return nil
     }
 
     /// The values in the second column, by the names in the first one in lower case.

@@ -29,6 +29,9 @@ package struct ObservedServer: Hashable, Sendable {
     package var hasBackupLock: Bool = false
     /// Whether a commit waits for an ACK. Like ``slowCommits``, it is not asked while the server commits.
     package var isAwaitingACK: Bool = false
+    /// The beginning of a statement such as CREATE USER or GRANT that waits for its commit. Nobody can log in until it ends. It is asked together
+    /// with ``isAwaitingACK``.
+    package var waitingAccountChange: String?
     /// The ids of the sessions that are in a commit, with a statement that has lasted a second. It is empty if any commit waits for an ACK, because
     /// the others then wait behind that one. It is also empty if the server has committed something since its last answer over this connection.
     package var slowCommits: Set<UInt64> = []
@@ -65,6 +68,11 @@ package struct ObservedServer: Hashable, Sendable {
     package var grants: Grants?
     /// Whether the user was seen to have no active role.
     package var lacksRole: Bool = false
+    /// Set by the caller: whether a commit that waits for an ACK now may not get one soon.
+    package var isUnattended: Bool = false
+    /// Its mark. Only the nodes and the bypass ask for it, and for ``readers``.
+    package var bypass: BypassMark?
+    package var readers: [DirectReader] = []
     /// What ``Requirement/all`` has found; see ``checkRequirements()``.
     package private(set) var findings: [Finding] = []
 

@@ -1,0 +1,193 @@
+import Common
+import LogFormat
+import MySQLClient
+
+/// Decides at which server a bypass is safe. It is a value without IO.
+///
+/// A failover and a bypass must never both succeed. So ``BypassRun`` takes these steps, and each task of a leader checks the mark under the same lock:
+///
+/// 1. Take the primary's `TaskLock`, hold it until the end, and ``check(primary:)``. A leader that finds the primary without the lock and without the
+///    mark knows that the bypass has failed.
+/// 2. At each candidate: take the lock, ``check(candidate:_:against:)``, and set the mark. No leader opens a marked server.
+/// 3. Mark the primary. No leader undoes its transactions after that.
+/// 4. Switch semi-synchronous replication off there, and open it if it is read-only.
+package struct BypassPlan: Sendable {
+    /// A registered server, as the bypass has found it.
+    package struct Server: Sendable {
+        package var name: String
+        /// Whether it can become the primary.
+        package var isCandidate: Bool
+        /// Its answer, or why there is none.
+        package var facts: Result<ObservedServer, ClientError>
+
+        package init(name: String, isCandidate: Bool, facts: Result<ObservedServer, ClientError>) {
+            (self.name, self.isCandidate, self.facts) = (name, isCandidate, facts)
+        }
+    }
+
+    /// What a node's log says. It may be old, so it can only forbid a bypass.
+    package struct Knowledge: Sendable {
+        /// The `server_uuid` of the open primary; nil if there is none.
+        package var primaryUUID: String?
+        /// The `server_uuid` of each server that was closed as the primary, or is held.
+        package var closedUUIDs: Set<String>
+        /// The transactions that the primary must have.
+        package var required: GTIDSet
+
+        package init(primaryUUID: String? = nil, closedUUIDs: Set<String> = [], required: GTIDSet = GTIDSet()) {
+            (self.primaryUUID, self.closedUUIDs, self.required) = (primaryUUID, closedUUIDs, required)
+        }
+    }
+
+    package let primary: String
+    /// The other servers that can become the primary, and have answered.
+    package let candidates: [String]
+    /// The rest of those that have answered. They are marked if that is possible, because a person can make them candidates.
+    let bystanders: [String]
+    /// Each as a phrase.
+    package private(set) var changes: [String] = []
+    package private(set) var warnings: [String] = []
+
+    private let primaryFacts: ObservedServer
+    private let known: Knowledge
+    let isForced: Bool
+
+    /// - Parameter isForced: whether a person accepts what cannot be checked. It never overrides a sign that the primary was replaced.
+    package init(_ servers: [Server], known: Knowledge, isForced: Bool) throws(BypassRefusal) {
+        let answers = servers.compactMap { server in (try? server.facts.get()).map { (server: server, facts: $0) } }
+        let (server, facts) = try Self.findPrimary(among: answers, of: servers, known: known, isForced: isForced)
+        let rest = answers.filter { $0.facts.serverUUID != facts.serverUUID }
+        let others = rest.filter(\.server.isCandidate)
+        (primary, primaryFacts, self.known, self.isForced) = (server.name, facts, known, isForced)
+        (candidates, bystanders) = (others.map(\.server.name), rest.filter { !$0.server.isCandidate }.map(\.server.name))
+        guard !known.closedUUIDs.contains(facts.serverUUID) else { throw .replaced(primary, "a node knows that") }
+        // A replica that somebody has stopped looks like a primary after a restart. But the node may have missed a change.
+        if facts.isReadOnly, let uuid = known.primaryUUID, uuid != facts.serverUUID,
+            !rest.contains(where: { $0.facts.serverUUID == uuid && $0.facts.isReplicating })
+        {
+            throw .noPrimary(servers)
+        }
+        try check(primary: facts)
+        for other in others { try check(candidate: other.server.name, other.facts, against: facts) }
+        if case let lost = missing(known.required, at: facts), !lost.isEmpty {
+            throw BypassRefusal(
+                .unsafe, "\(primary) lacks transactions that the nodes have, and would use their GTIDs again: \(lost)",
+                hint: "Start a majority of the nodes. They return these transactions, or make another server the primary.")
+        }
+        for other in servers where other.isCandidate {
+            guard case .failure(let error) = other.facts else { continue }
+            let reason = "\(other.name) can become the primary, and cannot be asked: \(error.reason)"
+            guard isForced else { throw BypassRefusal(.unreachable, reason, hint: "If it is down, and not the primary, add --force.") }
+            warnings.append("\(reason); if it is opened, two servers report commits")
+        }
+        describe()
+    }
+
+    private static func findPrimary(
+        among answers: [(server: Server, facts: ObservedServer)], of servers: [Server], known: Knowledge, isForced: Bool
+    ) throws(BypassRefusal) -> (server: Server, facts: ObservedServer) {
+        func names(_ found: [(server: Server, facts: ObservedServer)]) -> String { found.map(\.server.name).joined(separator: " and ") }
+        // A server for reports may accept writes, and its replication may be stopped.
+        let mayLead = answers.filter { $0.server.isCandidate || $0.facts.serverUUID == known.primaryUUID }
+        let isAnyMissing = servers.contains { $0.isCandidate && (try? $0.facts.get()) == nil }
+        let considered =
+            isAnyMissing || mayLead.contains { !$0.facts.isReplicating } ? mayLead : mayLead + answers.filter { !$0.facts.isReplicating }
+        let writable = considered.filter { !$0.facts.isReadOnly }
+        if let replica = writable.first(where: \.facts.isReplicating)?.server.name, answers.contains(where: { !$0.facts.isReplicating }) {
+            throw BypassRefusal(
+                .unsafe, "\(replica) accepts writes, although it replicates",
+                hint: "Run there: SET GLOBAL super_read_only = ON. Then try again.")
+        }
+        guard Set(writable.map(\.facts.serverUUID)).count < 2 else {
+            throw BypassRefusal(
+                .unsafe, "\(names(writable)) accept writes",
+                hint: "Stop the one that is not the primary with SIGKILL, and add --force. A clean shutdown reports its waiting commits.")
+        }
+        if let found = writable.first { return found }
+        // A leader stops the replication of the next primary before it opens it. So a second such server shows that a change has begun.
+        let stopped = considered.filter { !$0.facts.isReplicating && !known.closedUUIDs.contains($0.facts.serverUUID) }
+        if stopped.count == 1 { return stopped[0] }
+        if let first = answers.first, answers.allSatisfy({ known.closedUUIDs.contains($0.facts.serverUUID) }) {
+            throw .replaced(first.server.name, "a node knows that")
+        }
+        guard !stopped.isEmpty else { throw .noPrimary(servers) }
+        let marked = Set(stopped.map(\.facts.bypass?.record))
+        let uuid = known.primaryUUID ?? (marked.count == 1 ? stopped[0].facts.bypass?.record.primaryUUID : nil)
+        if isForced, let found = stopped.first(where: { $0.facts.serverUUID == uuid }) { return found }
+        throw BypassRefusal(
+            .unsafe, "the primary is not clear: \(names(stopped)) are read-only, and do not replicate",
+            hint: "If you know that the others are replicas or held, name only the primary by its URL, and add --force.")
+    }
+
+    private mutating func describe() {
+        changes = (candidates + bystanders).map { "\($0): mark it, so that no failover opens it" }
+        changes.append("\(primary): mark it, and let its commits go on without the cluster")
+        warnings.insert(
+            "if \(primary) is lost, its newest commits are lost with it; there is no automatic failover, and replicas may stand still",
+            at: 0)
+        if primaryFacts.bypass?.record.primaryUUID == primaryFacts.serverUUID, !primaryFacts.waitsForACK {
+            warnings.append("a bypass runs already; this one continues it, and does not shorten it")
+        }
+        guard primaryFacts.isReadOnly else { return }
+        changes.append("\(primary): open it for writes")
+        if primaryFacts["sync_binlog"] != "1" {
+            warnings.append("\(primary) runs without sync_binlog = 1; if it has crashed, the nodes may have transactions that it has lost")
+        }
+    }
+
+    // MARK: - Checks under the lock
+
+    /// Checks that the primary is still as it was planned.
+    package func check(primary facts: ObservedServer) throws(BypassRefusal) {
+        guard !facts.isReplicating else { throw .replaced(primary, "it replicates, so") }
+        guard !facts.isOffline else {
+            throw BypassRefusal(
+                .unsafe, "\(primary) is in offline mode, as a primary is that was replaced",
+                hint: "If you have set offline_mode yourself, switch it off and try again.")
+        }
+        guard facts.serverUUID == primaryFacts.serverUUID, primaryFacts.isReadOnly || !facts.isReadOnly else { throw .changed(primary) }
+    }
+
+    /// Checks that a candidate is not the primary, and has not been it since this one.
+    ///
+    /// - Parameter current: the primary's answer under its lock.
+    package func check(candidate name: String, _ facts: ObservedServer, against current: ObservedServer) throws(BypassRefusal) {
+        guard facts.isReadOnly else { throw .replaced(primary, "\(name) accepts writes, so") }
+        // A former primary or a held replica has transactions of its own, which the cluster has given up already.
+        guard !known.closedUUIDs.contains(facts.serverUUID) else { return }
+        guard facts.isReplicating || !primaryFacts.isReadOnly || isForced else { throw .changed(name) }
+        let surplus = missing(facts.executed, at: current)
+        guard !surplus.isEmpty else { return }
+        // A FLUSH gives a replica GTIDs of its own. So does a time as the primary, which only a person or an earlier bypass can rule out.
+        let isReplica = facts.isReplicating || facts.bypass != nil && facts.bypass?.record == current.bypass?.record
+        let isOwn = isReplica && surplus == surplus.committed(at: facts.serverUUID)
+        guard !isOwn || !isForced else { return }
+        throw BypassRefusal(
+            .unsafe, "\(name) has transactions that \(primary) does not have: \(surplus)",
+            hint: isOwn
+                ? "A FLUSH at a replica has this effect. If \(name) has not been the primary since \(primary), add --force."
+                : "If \(name) is held, name only the other servers by their URLs, and add --force.")
+    }
+
+    /// A primary that accepts writes has committed more since its answer.
+    private func missing(_ gtids: GTIDSet, at facts: ObservedServer) -> GTIDSet {
+        let missing = gtids.subtracting(facts.executed).subtracting(facts.owned)
+        return facts.isReadOnly ? missing : missing.subtracting(missing.committed(at: facts.serverUUID))
+    }
+
+    /// The record for the marks. If a bypass runs already, this one continues it.
+    ///
+    /// - Parameters:
+    ///   - facts: the primary's answer under its lock.
+    ///   - seconds: for how long it is to last at least.
+    package func record(id: UInt64, at facts: ObservedServer, seconds: UInt64) -> BypassRecord {
+        var record = BypassRecord(id: id, primaryUUID: facts.serverUUID)
+        let last = (try? SourceID(parsing: facts.serverUUID)).flatMap { facts.executed.lastNumber(source: $0) } ?? 0
+        (record.firstNumber, record.since, record.until) = (last + 1, facts.time ?? 0, (facts.time ?? 0) + seconds)
+        if let running = facts.bypass?.record, running.primaryUUID == facts.serverUUID, !facts.waitsForACK {
+            (record.firstNumber, record.since, record.until) = (running.firstNumber, running.since, max(running.until, record.until))
+            record.reason = running.reason
+        }
+        return record
+    }
+}
