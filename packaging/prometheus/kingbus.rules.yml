@@ -43,7 +43,7 @@ groups:
           runbook: docs/monitoring.md#kingbuscannotwrite
 
       - alert: KingbusCommitsAtRisk
-        expr: max by (job, cluster, code) (kingbus_alerts{code=~"primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
+        expr: max by (job, cluster, code) (kingbus_alerts{code=~"bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -177,7 +177,7 @@ groups:
       - alert: KingbusNeedsAttention
         expr: >-
           max by (job, cluster, code) (kingbus_alerts{
-          code!~"no_primary|primary_gone|primary_closed|primary_stuck|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
+          code!~"no_primary|primary_gone|primary_closed|primary_stuck|bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:

@@ -7,6 +7,8 @@ package protocol ControlsBackend: Sendable {
     func maintenanceAnswer() async -> MaintenanceListAnswer
     func beginMaintenance(_ request: MaintenanceRequest) async throws(AdminError) -> MaintenanceListAnswer
     func endMaintenance(_ end: MaintenanceEnd) async throws(AdminError) -> MaintenanceListAnswer
+    func beginBypass(_ request: BypassRequest) async throws(AdminError) -> BypassAnswer
+    func endBypass() async throws(AdminError) -> BypassAnswer
     func testHook(_ request: HookTestRequest) async -> HookTestAnswer
     func historyAnswer() async -> HistoryAnswer
 }
@@ -22,6 +24,8 @@ extension AdminRoutes {
                 API.beginMaintenance, "Begins the maintenance of a server or of the cluster, or gives it another end.",
                 body: node.beginMaintenance),
             .change(API.endMaintenance, "Ends the maintenance of a server or of the cluster.", body: node.endMaintenance),
+            .change(API.beginBypass, "Lets the primary commit without the cluster. It needs no leader.", body: node.beginBypass).local,
+            .change(API.endBypass, "Lets a bypass end as soon as the cluster has caught up.", node.endBypass),
             AdminRoute.json(
                 API.history, "The last changes of the primary, the servers, the members and the upstream.",
                 query: [.init(name: "limit", summary: "Only this many of the newest events.", type: "integer")]

@@ -65,7 +65,7 @@ extension Failover {
     package func restore(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
         try await change(server) { (session) throws(ServerTaskError) in
             try session.run("SET SESSION lock_wait_timeout = 3")
-            try session.runTogether(handback.settings)
+            try session.runTogether(handback.settings + (try session.bypassMark()?.removal ?? []))
             // The plugin of semi-synchronous replication is in use until the leader's former dump has ended.
             let end = ContinuousClock.now + Self.drainTime
             var now = try session.inventory()

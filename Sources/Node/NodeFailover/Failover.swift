@@ -26,6 +26,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var lacksCandidate = false
         /// That of the last decision, so that the status and a person's request judge the candidates as the leader does.
         var evidence: [String: FailoverDecision.Evidence] = [:]
+        /// The steps of bypasses that this node has committed. Below feature level 7, the log does not have them.
+        var bypasses: [BypassRecord] = []
         /// Whether a change of the primary is under way, or the hook runs.
         var isChanging = false
         /// What ends each task that runs.
@@ -124,8 +126,17 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     private var openPrimary: String? { committed.snapshot.state.settings.failover.openPrimary?.name }
 
-    /// Whether commits at the primary wait for an ACK, according to its last answer to this node.
-    package var isAwaited: Bool { openPrimary.flatMap { watch.lastAnswers[$0] }?.facts.waitsForACK ?? false }
+    /// Whether commits at the primary wait for an ACK, or will as soon as the cluster has caught up. The nodes need their connections before that.
+    package var isAwaited: Bool { openPrimary.flatMap { watch.lastAnswers[$0] } != nil }
+
+    /// Whether SHOW REPLICAS at the primary lacks this node. Each new standby of another node takes the cluster's row, and removes it when it ends.
+    package var isUnlisted: Bool {
+        guard let readers = openPrimary.flatMap({ watch.answers[$0] })?.facts.readers else { return false }
+        let serverID = committed.snapshot.state.serverID
+        return !readers.contains {
+            $0.serverID == serverID && $0.port == address?.port ?? 0 && ($0.host.isEmpty || $0.host == address?.host)
+        }
+    }
 
     /// The name of the primary if it gives this node no sign of life; otherwise nil.
     package var silentPrimary: String? { openPrimary.flatMap { watch.silent.contains($0) ? $0 : nil } }
@@ -272,6 +283,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         checkDump(view)
         let decision = FailoverDecision(view)
         let (action, lacksCandidate) = (decision.next, decision.lacksCandidate)
+        memory.decided(action)
         monitor.locked { (shared.lacksCandidate, shared.evidence) = (lacksCandidate, view.evidence) }
         note {
             $0.keep(only: view.settings.servers.map(\.name))
@@ -289,6 +301,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
             target.answeredAt = server.answeredAt
+            if let facts = latest.facts[name] {
+                (target.bypassID, target.isReceiving) = (facts.bypass?.record.id ?? 0, facts.channel?.isReceiving == true)
+            }
             let isCurrent = confirmation(term: term, epoch: epoch)
             // A late task must not set again what was taken back.
             let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
@@ -335,7 +350,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var view = FailoverDecision.View(settings: settings, log: state.executed, required: state.requiredOfServers)
         view.facts = answers.mapValues(\.facts)
         view.progress = answers.mapValues(\.progress)
-        view.serverIDs = watch.lastAnswers.mapValues(\.facts.serverID)
+        let lastAnswers = watch.lastAnswers
+        view.serverIDs = lastAnswers.mapValues(\.facts.serverID)
+        view.formerReaders = watch.formerReaders.mapValues { $0.besides(state) }
         view.refusing = Set(watch.loginFailures.keys)
         if let primary = settings.primary.flatMap({ settings[$0.server] }) {
             let cluster = cluster?()
@@ -345,6 +362,10 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             view.lossRisk = cluster?.lossRisk(about: primary.name, log: state.executed)
             view.answeredAt = cluster?.timeOfLastAnswer(of: primary.name)
             view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
+        }
+        if settings.primary != nil {
+            let marks = lastAnswers.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
+            view.take(marks: marks, remembered: monitor.locked { shared.bypasses })
         }
         let pull = upstream.status
         view.isPulling = pull.state == .running && pull.fullDisks.isEmpty
@@ -433,9 +454,16 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             }
         }
         guard case .committed = outcome else { return false }
+        if case .bypasses(let bypasses) = change { remember(bypasses) }
         log(change, epoch)
         endInTest(after: change.step)
         return true
+    }
+
+    /// Notes the steps of bypasses after their entry is committed.
+    package func remember(_ bypasses: [BypassRecord]) {
+        monitor.locked { shared.bypasses.merge(bypasses) }
+        wake()
     }
 
     /// For tests only: the node exits as soon as it has committed this step as the leader.
@@ -499,6 +527,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)
+        case .bypasses(let bypasses):
+            logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "begun")", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _, _):
@@ -570,6 +600,7 @@ extension FailoverDecision.Change {
         case .endMaintenance, .resumeMaintenance: "maintenance"
         case .trust: "trusted"
         case .events: "events"
+        case .bypasses: "bypass"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
         case .standing(let standing, _, _, _, _): "\(standing)"

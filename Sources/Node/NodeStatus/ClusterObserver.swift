@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import LogFormat
 import LogStore
+import MySQLClient
 import MySQLWire
 import NIOCore
 import NodeArchive
@@ -85,10 +86,14 @@ package struct ClusterObserver: Sendable {
 
     /// The registered servers as this node sees them.
     package func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
-        ServerOverview(
-            view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(committed.snapshot.state.serverUUID)",
-            loginFailures: failover.watch.loginFailures, history: committed.snapshot.state.settings.history,
-            hasServerLogin: !committed.snapshot.state.settings.sealedServerLogin.isEmpty)
+        let state = committed.snapshot.state
+        var overview = ServerOverview(
+            view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(state.serverUUID)",
+            loginFailures: failover.watch.loginFailures, history: state.settings.history,
+            hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
+        overview.readers = overview.view.facts.mapValues { $0.readers.besides(state) }
+        (overview.openRun, overview.isUpstreamStarted) = (state.openRun, state.settings.upstream.isStarted)
+        return overview
     }
 
     /// Nil if the cluster has no archive.
@@ -142,6 +147,7 @@ package struct ClusterObserver: Sendable {
         report.clock = UnixTime.now.seconds
         let pull = upstream.status
         report.canPull = pull.hasStandby && !pull.fullDisks.contains(.own)
+        report.standbyProblem = pull.standbyProblem
         report.failover = failover.report
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.takesOrigin = true
@@ -228,9 +234,10 @@ package struct ClusterObserver: Sendable {
                     code: .diskSpace,
                     message: "\(log.directory) has \(space.shortage)\(isLeader ? ": reading from the upstream is paused" : "")",
                     hint: isLeader
-                        ? "Free space on that disk; reading then continues by itself."
+                        ? "Free space on that disk; reading then continues by itself. \(Self.spaceHint(state))"
                         : "Free space on that disk. Once it is full, this node stores nothing more, and its replicas get nothing new."))
         }
+        if let alert = smallDisk(state.settings, space) { alerts.append(alert) }
         if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
             alerts.append(
                 AlertAnswer(
@@ -257,7 +264,7 @@ package struct ClusterObserver: Sendable {
                     code: .diskSpace, subject: AlertSubject.cluster,
                     message:
                         "reading from the upstream is paused: the disks of so many members are nearly full that no majority could store more",
-                    hint: "Free space on their disks; reading then continues by itself."))
+                    hint: "Free space on their disks; reading then continues by itself. \(Self.spaceHint(state))"))
         }
         alerts += oneWayAlerts(state)
         alerts += consumerAlerts(state)
@@ -266,6 +273,26 @@ package struct ClusterObserver: Sendable {
         let failures = state.settings.upstream.isStarted ? status.failures : []
         alerts += (failures + status.warnings).map { AlertAnswer($0, primary: primary) }
         return alerts
+    }
+
+    /// What else ends a pause for space.
+    private static func spaceHint(_ state: LogState) -> String {
+        "If the log takes it, shorten that with kingbus-ctl purge or retention set; consumers list shows who keeps it."
+            + (state.settings.failover.primary == nil ? "" : " \(AlertAnswer.bypassHint)")
+    }
+
+    /// The alert if the log cannot grow to its limit. Its hint leaves room for the segment by which the log passes the limit.
+    private func smallDisk(_ settings: ClusterSettings, _ space: DiskGuard.Space) -> AlertAnswer? {
+        guard let limit = settings.retainBytes, space.freeBytes > 0, !space.isLow else { return nil }
+        let room = log.catalog.segments().reduce(0) { $0 + $1.byteCount } + space.freeBytes - space.minimumBytes
+        guard limit > room else { return nil }
+        let effect = settings.archive == nil ? "" : ", unless the archive has the oldest part"
+        return AlertAnswer(
+            code: .diskTooSmall,
+            message:
+                "the log may grow to \(limit) bytes, and \(log.directory) has room for \(room); when it is full, nothing more is stored, "
+                + "and commits that wait for the cluster stop\(effect)",
+            hint: "Run kingbus-ctl retention set --retain-bytes \(max((room / 4 * 3) >> 20, 1))MiB. Or give the node a larger disk.")
     }
 
     /// Members that this leader hears but cannot reach. They look healthy, but get no events.
@@ -342,6 +369,9 @@ extension UpstreamState {
 }
 
 extension AlertAnswer {
+    /// Ends the hint of each alert that says why the commits of a registered primary wait.
+    static let bypassHint = "If commits must go on now, run kingbus-ctl bypass."
+
     /// The alert of a node that was removed from its cluster.
     package init(removed name: String) {
         self.init(

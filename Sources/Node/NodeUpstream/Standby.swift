@@ -15,6 +15,12 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// Pauses after failures. Servers lock accounts after some wrong passwords in a row.
     private static let firstPause = TimeAmount.seconds(5)
     private static let maxPause = TimeAmount.hours(1)
+    /// The same for a registered primary. Its monitor tries that often anyway, and the status is not healthy without a standby.
+    private static let maxRegisteredPause = TimeAmount.seconds(20)
+    /// A node that has used or lost its connection needs a moment for the next one. It is reported after this time.
+    private static let graceTime = TimeAmount.seconds(5)
+    /// The pause between two connections that are made only for SHOW REPLICAS. A node's monitor asks for that every five seconds.
+    private static let listingPause = TimeAmount.seconds(12)
 
     /// For how many checks a connection is kept while the leader finds the server full. A leader that cannot pull transfers leadership to a node with such a
     /// connection. If that has not happened by then, this connection may be what the leader lacks.
@@ -35,8 +41,11 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader pulls at the moment.
         var isAwaited: Bool?
         var leader: Leader
+        /// Whether this node pulls, and SHOW REPLICAS at the primary does not name it.
+        var isUnlisted: Bool
 
-        package init(isAwaited: Bool? = nil, leader: Leader) {
+        package init(isAwaited: Bool? = nil, leader: Leader, isUnlisted: Bool = false) {
+            self.isUnlisted = isUnlisted
             self.isAwaited = isAwaited
             self.leader = leader
         }
@@ -52,6 +61,13 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private var ready: Ready?
     /// The connection that is being made.
     private var attempt: UpstreamConnection?
+    /// Whether ``ready`` is to be replaced as soon as there is a new connection.
+    private var isOutdated = false
+    private var madeAt = NIODeadline.uptimeNanoseconds(0)
+    /// When the node last had a connection or needed none; nil if it has needed one since its start.
+    private var soundAt: NIODeadline?
+    /// Why the last attempt has failed.
+    private var failure: String?
     private var failures = 0
     private var notBefore = NIODeadline.uptimeNanoseconds(0)
 
@@ -68,8 +84,11 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     init(for upstream: Upstream, every interval: TimeAmount, situation: @escaping @Sendable () -> Situation) {
         self.upstream = upstream
         self.situation = situation
+        upstream.shared.withLock { $0.standbyProblem = Self.notYet }
         task = upstream.loop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { [weak self] _ in self?.keep() }
     }
+
+    private static let notYet = "it has not logged in there yet"
 
     deinit { task?.cancel() }
 
@@ -86,26 +105,47 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// Closes the connection, and forgets earlier failures.
     func end() {
         if let ready { ready.handler.leave(ready.context) }
+        (ready, isOutdated) = (nil, false)
+        settingsChanged(isRenewed: false)
+    }
+
+    /// Keeps the connection, and forgets earlier failures.
+    ///
+    /// - Parameter isRenewed: whether the URL has changed, so that a new connection must replace this one.
+    func settingsChanged(isRenewed: Bool) {
         // An attempt at a silent machine must not delay the connection to the next primary.
-        (ready, attempt) = (nil, nil)
-        failures = 0
-        notBefore = .uptimeNanoseconds(0)
+        (attempt, failures, failure, notBefore) = (nil, 0, nil, .uptimeNanoseconds(0))
+        isOutdated = isOutdated || isRenewed
     }
 
     /// Connects if there is no connection to the server in use.
     private func keep() {
-        defer { upstream.shared.withLock { $0.hasStandby = isReady } }
-        take(situation())
-        let settings = upstream.settings
-        guard isWanted, settings.isStarted, !settings.urls.isEmpty else { return end() }
+        defer { publish() }
+        let (situation, settings) = (situation(), upstream.settings)
+        take(situation)
+        if situation.isAwaited == false || settings.urls.isEmpty || upstream.isBetweenPrimaries || soundAt != nil && !isWanted {
+            soundAt = .now()
+        }
+        // A stopped upstream keeps it, because commits wait until it is started again.
+        guard isWanted, !upstream.isBetweenPrimaries, !settings.urls.isEmpty else {
+            end()
+            return upstream.renewDump()
+        }
         if leader == .findsServerFull, checksWhileFull > Self.maxChecksWhileFull { return end() }
         let candidate = upstream.connection?.candidate ?? settings.candidate ?? 0
+        if ready != nil, ready?.candidate != candidate { end() }
         if let ready {
-            if ready.candidate == candidate { return ready.handler.ping(ready.context) }
-            end()
+            ready.handler.ping(ready.context)
+            guard isOutdated || situation.isUnlisted && .now() - madeAt > Self.listingPause else { return }
         }
         guard mayConnect, attempt == nil, .now() >= notBefore, let target = try? upstream.makeTarget(candidate) else { return }
         connect(to: candidate, at: target)
+    }
+
+    private func publish() {
+        if ready != nil { soundAt = .now() }
+        let problem = soundAt.map { .now() - $0 < Self.graceTime } == true ? nil : failure ?? Self.notYet
+        upstream.shared.withLock { ($0.hasStandby, $0.standbyProblem) = (isReady, problem) }
     }
 
     private func take(_ situation: Situation) {
@@ -133,24 +173,31 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
             upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
                 guard let self, comparison.failure == nil, attempt === handler, handler.isReady else {
                     handler.leave(context)
-                    self?.failed(id)
+                    self?.failed(id, comparison.failure)
                     return
                 }
                 end()
                 ready = Ready(handler: handler, context: context, candidate: candidate)
                 handler.onEnd = { [weak self] _ in if self?.ready?.handler === handler { self?.ready = nil } }
+                madeAt = .now()
+                publish()
+                upstream.renewDump()
             }
         }
-        handler.onEnd = { [weak self] _ in self?.failed(id) }
-        upstream.open(handler, to: target) { [weak self] in if case .failure = $0 { self?.failed(id, hasTriedToLogIn: false) } }
+        handler.onEnd = { [weak self] in self?.failed(id, $0) }
+        upstream.open(handler, to: target) { [weak self] in
+            if case .failure(let failure) = $0 { self?.failed(id, failure, hasTriedToLogIn: false) }
+        }
     }
 
     /// - Parameter hasTriedToLogIn: false if the server could not be reached. Then the node must be ready soon after it is back.
-    private func failed(_ id: ObjectIdentifier, hasTriedToLogIn: Bool = true) {
+    private func failed(_ id: ObjectIdentifier, _ failure: UpstreamFailure?, hasTriedToLogIn: Bool = true) {
         guard attempt.map(ObjectIdentifier.init) == id else { return }
-        attempt = nil
+        (attempt, self.failure) = (nil, failure?.message)
         if hasTriedToLogIn { failures += 1 }
-        notBefore = .now() + CandidateChoice.delay(after: max(failures, 1), from: Self.firstPause, upTo: Self.maxPause)
+        let isRegistered = upstream.committed.snapshot.state.settings.failover.primary != nil
+        let maxPause = isRegistered ? Self.maxRegisteredPause : Self.maxPause
+        notBefore = .now() + CandidateChoice.delay(after: max(failures, 1), from: Self.firstPause, upTo: maxPause)
     }
 }
 

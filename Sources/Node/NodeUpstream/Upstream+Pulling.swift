@@ -187,6 +187,10 @@ struct DumpConnection {
     /// Whether the server has asked for an ACK.
     var wasAwaited = false
     var acknowledgement = Acknowledgement()
+    /// Whether it was made with another URL of the same server. It lasts until a standby can take its place.
+    var isOutdated = false
+    /// Why the next dump would fail, according to the last check.
+    var nextFailure: UpstreamFailure?
     /// What the last check of the server has found in its binlog, and not in the log.
     var due: DueTransactions?
     /// The timer for checks of the candidates.

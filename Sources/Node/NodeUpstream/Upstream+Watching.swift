@@ -25,7 +25,7 @@ extension Upstream {
         guard !connection.isProbing else { return }
         let (current, now) = (connection.candidate, NIODeadline.now())
         // A person who corrects the settings expects the alert to end within seconds.
-        if connection.semiSync?.corrections.isEmpty == false { watch.hasten(current, at: now) }
+        if connection.semiSync?.corrections.isEmpty == false || connection.nextFailure?.kind == .blocked { watch.hasten(current, at: now) }
         let earlier = choice.toProbe(before: current, at: now)
         // Alternate between the two kinds of checks. An earlier candidate that cannot be reached is due each time, and would leave no time for the
         // others.
@@ -74,6 +74,7 @@ extension Upstream {
             guard isInUse(connection) else { return }
             self.connection?.isProbing = false
             noteLogin(at: connection.candidate, failure)
+            noteNextDump(failure)
             guard let executed = facts.executed else { return }
             guard facts.serverUUID != connection.handler.facts.serverUUID else {
                 // Change-data tools use these variables to decide whether they can read from Kingbus.
@@ -107,6 +108,21 @@ extension Upstream {
             standby?.end()
             disconnect(because: .retry(.upstreamMoved, "the upstream \(connection.handler.endpoint) is another server now"))
         }
+    }
+
+    /// Reports a failure that the dump in use survives. The monitor of a registered primary reports its logins.
+    private func noteNextDump(_ failure: UpstreamFailure?) {
+        guard failure?.kind != .retry else { return }
+        let isAwaited = connection?.semiSync?.isEnabled == true
+        let isRegistered = committed.snapshot.state.settings.failover.primary != nil
+        connection?.nextFailure = failure.flatMap { failure in
+            let isLasting = failure.kind == .refused ? isAwaited && !isRegistered : failure.kind == .blocked && !failure.isImport
+            guard isLasting, failure.alert != .upstreamErrant, failure.alert != .upstreamFollows else { return nil }
+            var failure = failure
+            failure.message += "; after the next change of the leader, nothing is read" + (isAwaited ? ", and all commits wait" : "")
+            return failure
+        }
+        publishStatus()
     }
 
     // MARK: - Earlier candidates

@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import LogStore
 import Logging
+import MySQLWire
 import NIOCore
 import NodeBase
 import NodeConsensus
@@ -43,6 +44,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         package var isSemiSync = false
         /// Whether this node has a connection with which it could pull at once if it led.
         package var hasStandby = false
+        /// Why it lacks one, as a clause; nil if it has one, or has only just used or lost it.
+        package var standbyProblem: String?
         /// Bytes that events which are being received still need on the disk.
         package var neededBytes: UInt64 = 0
         /// What the server in use had when it was last asked, about once a minute.
@@ -186,20 +189,39 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     package func settingsChanged(_ settings: UpstreamSettings) {
         loop.execute { [self] in
             let isSame = settings.isSameOrder(as: self.settings)
-            self.settings = settings
+            let old = exchange(&self.settings, with: settings)
             // Keep no copy of a block that is in the log. Otherwise it would still apply after a person has lifted it there.
             blocks.removeAll { settings.bars($0.serverUUID) }
             guard !isSame else { return }
-            standby?.end()
+            // A connection that is given up now may not be made again: nobody can log in while a CREATE USER waits for its ACK.
+            let isSameServer = settings.hasOnlyServer(of: old)
+            if isSameServer, !isBetweenPrimaries { standby?.settingsChanged(isRenewed: settings.urls != old.urls) } else { standby?.end() }
             endLoginPauses()
             abandonAttempt()
             resetCandidates()
+            if isSameServer, settings.isStarted, settings.blocks == old.blocks, connection?.semiSync?.isEnabled == true,
+                committed.snapshot.state.settings.failover.openPrimary != nil, !consensus.isIngestBroken
+            {
+                if settings.urls != old.urls { connection?.isOutdated = true }
+                return publishStatus()
+            }
             disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed"))
             // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection whose end
             // reports that, report it here.
             if connection == nil, consensus.isIngestBroken, let term { end(term) }
             reconsider()
         }
+    }
+
+    /// Whether the registered primary is closed, and the next one is not open yet.
+    var isBetweenPrimaries: Bool {
+        let failover = committed.snapshot.state.settings.failover
+        return failover.primary != nil && failover.openPrimary == nil
+    }
+
+    /// Ends a dump that was begun with another URL. Call this if there is a new standby for the next one, or none is needed.
+    func renewDump() {
+        if connection?.isOutdated == true { disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed")) }
     }
 
     /// Forgets all failures and tries again at once. Call this if their cause may be gone.
@@ -248,6 +270,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         retry?.cancel()
         retry = nil
         blocks = []
+        connection?.nextFailure = nil
         choice = CandidateChoice(count: settings.urls.count, last: settings.candidate)
         watch = ProbeSchedule()
     }
@@ -497,7 +520,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 status.warnings =
                     choice.warnings(whileServing: connection.candidate) + watch.stranded(besides: connection.candidate).map(isAhead)
                     + watch.awaiting(besides: connection.candidate).map(awaitsACK)
-                    + [acknowledges ? connection.semiSync.flatMap(brokenPromise) : nil].compactMap(\.self)
+                    + [acknowledges ? connection.semiSync.flatMap(brokenPromise) : nil, connection.nextFailure].compactMap(\.self)
                 return
             }
             status.isSemiSync = false
@@ -520,12 +543,20 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             serverUUID: state.serverUUID, heartbeatNanoseconds: UInt64(options.heartbeat.nanoseconds), address: options.address,
             followers: followers(), blocks: self.settings.blocks + blocks,
             undone: settings.failover.undone, acceptedLoss: self.settings.acceptedLoss, isArchivePaused: settings.archive?.pause != nil,
-            acknowledging: stored == .undecided && !mayDecide ? .on : stored
+            acknowledging: stored == .undecided && !mayDecide ? .on : stored, primaryUUID: settings.failover.openPrimary?.serverUUID ?? "",
+            ownSources: Set(
+                state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID))
         )
     }
 }
 
 extension UpstreamSettings {
+    /// Whether both name one server, at the same address, and acknowledge alike.
+    fileprivate func hasOnlyServer(of other: UpstreamSettings) -> Bool {
+        let addresses = (urls + other.urls).compactMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
+        return urls.count == 1 && addresses.count == 2 && addresses[0] == addresses[1] && acknowledging == other.acknowledging
+    }
+
     /// Whether the log has a block of a server.
     fileprivate func bars(_ serverUUID: String) -> Bool { blocks.contains { $0.serverUUID == serverUUID } }
 }

@@ -29,6 +29,8 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     package var errant = GTIDSet()
     /// Whether the server lacks something that it is about to get from another one.
     var isCatchingUp = false
+    /// Whether ``missing`` comes from an imported dump. It prevents no dump then.
+    var isImport = false
     /// Whether this is the stored reason of an earlier block, and not a new failure.
     var isRecalled = false
     /// Whether the server refused the connection instead of greeting it. It does not count that as a failed login.

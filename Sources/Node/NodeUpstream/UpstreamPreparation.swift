@@ -36,6 +36,10 @@ package struct UpstreamPreparation {
         var isArchivePaused = false
         /// `undecided` only as long as the first contact may decide it.
         var acknowledging = UpstreamSettings.Acknowledging.on
+        /// The `server_uuid` of the registered primary; empty if there is none.
+        var primaryUUID = ""
+        /// The sources whose transactions belong into the log: those that it has stored, and the registered servers.
+        var ownSources: Set<String> = []
     }
 
     /// What the connection is for.
@@ -330,6 +334,12 @@ package struct UpstreamPreparation {
             throw failure
         }
         let missing = facts.purged.subtracting(dumpSet)
+        // An imported dump adds the GTIDs of a stranger, which were never in the binlog. That does not end a running dump, and must not prevent
+        // the next one: all commits would wait. The status reports it.
+        let isImport =
+            facts.serverUUID == ours.primaryUUID && !ours.isFirstContact && !ours.isArchivePaused
+            && missing.entries.allSatisfy { !ours.ownSources.contains("\($0.source)") }
+        if isImport, purpose != .probe { return dumpSet.formUnion(missing) }
         guard missing.isEmpty else {
             let archive =
                 ours.isArchivePaused
@@ -339,7 +349,7 @@ package struct UpstreamPreparation {
                 .upstreamPurged, "the upstream has purged transactions that Kingbus needs: \(missing)",
                 hint: "\(archive) from a server that still has them. If none has, replicas can do without them once you accept the gap: "
                     + "kingbus-ctl upstream skip --gtid \(missing)")
-            failure.missing = missing
+            (failure.missing, failure.isImport) = (missing, isImport)
             throw failure
         }
     }

@@ -330,7 +330,8 @@ final class Node: Sendable {
                 // The leader may lose the connection to a primary before it has reported that clients of the primary wait for ACKs.
                 return Standby.Situation(
                     isAwaited: failover.isAwaited ? true : status.state == .running ? status.semiSync : nil,
-                    leader: .init(status.state, alerts: view.alerts.map(\.code)))
+                    leader: .init(status.state, alerts: view.alerts.map(\.code)),
+                    isUnlisted: upstream.status.state == .running && failover.isUnlisted)
             }
             consensus.start(tick: .nanoseconds(configuration.tickNanoseconds))
             peers.setHandlers(handlers)

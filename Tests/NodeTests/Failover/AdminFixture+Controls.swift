@@ -23,6 +23,10 @@ extension AdminFixture: ControlsBackend {
         return AdminSamples.maintenance
     }
 
+    func beginBypass(_ request: BypassRequest) -> BypassAnswer { BypassAnswer() }
+
+    func endBypass() -> BypassAnswer { BypassAnswer() }
+
     func testHook(_ request: HookTestRequest) -> HookTestAnswer { HookTestAnswer(node: "n1", timeoutSeconds: 10, required: false) }
 
     func historyAnswer() -> HistoryAnswer { AdminSamples.history }

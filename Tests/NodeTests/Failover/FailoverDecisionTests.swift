@@ -392,6 +392,8 @@ struct FailoverDecisionTests {
         view.facts["db1"] = nil
         #expect(Self.next(view) == .change(.choose("db2")))
         view.facts["db2"]!.executed = Self.set("db1:1-10,db2:1")
+        #expect(Self.next(view) == .perform(.examine(Self.set("db2:1"), unprovedReason: "somebody has written to this replica"), on: "db2"))
+        view.evidence["db2"] = .init(reasonToHold: "they change rows")
         #expect(Self.next(view) == .wait(for: "a server that can become the primary"))
     }
 

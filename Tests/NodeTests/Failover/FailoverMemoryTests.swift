@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import MySQLClient
 import NIOCore
 import Testing
 
@@ -37,6 +38,20 @@ import Testing
         _ = answering(ServerSamples.overview(), second: 0)
         #expect(answering(ServerSamples.overview(), second: 2) == ["db1", "db2", "db3"])
         #expect(answering(ServerSamples.overview({ _ = $0.closePrimary(of: 1, because: .request, at: 1) }), second: 3) == ["db2", "db3"])
+    }
+
+    @Test func `a receiver that a person has stopped is not taken for one that a task has left stopped`() {
+        var memory = FailoverMemory()
+        func unmoved(second: Int64, hasTask: Bool) -> Set<String> {
+            var view = ServerSamples.overview().view
+            view.facts["db2"]!.channels[0].isReceiving = false
+            view.facts["db3"]!.channels[0].isReceiving = !hasTask
+            let answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(second), hasTask: hasTask) }
+            memory.complete(&view, with: answers, at: Self.start + .seconds(second))
+            return view.unmoved
+        }
+        #expect([0, 1].map { unmoved(second: $0, hasTask: false) } == [[], []])
+        #expect(unmoved(second: 2, hasTask: true) == ["db3"])
     }
 
     @Test func `after another change of the primary a former one must have more`() {

@@ -25,10 +25,12 @@ import Testing
         status.ended(at: "db1", failure: "a statement lasts too long", at: Self.start)
         status.ended(at: "db2", failure: "it does not answer", at: Self.start)
         status.ended(at: "db2", failure: nil, at: Self.start)
-        status.decided(.wait(for: ""), at: Self.start + .seconds(59))
+        var settled = status
+        status.decided(.wait(for: "db1"), at: Self.start + .seconds(59))
         #expect(status.problems == ["db1": "a statement lasts too long"])
-        status.decided(.wait(for: ""), at: Self.start + .seconds(60))
-        #expect(status.problems.isEmpty)
+        status.decided(.wait(for: "db1"), at: Self.start + .seconds(60))
+        settled.decided(.wait(for: ""), at: Self.start + .seconds(10))
+        #expect(status.problems.isEmpty && settled.problems.isEmpty)
     }
 
     @Test func `the failure at a server that was removed is forgotten`() {

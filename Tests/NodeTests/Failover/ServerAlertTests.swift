@@ -181,8 +181,8 @@ import Testing
     @Test func `a locked account at the primary says that commits will stop, and how to unlock it without waiting`() {
         var overview = ServerSamples.overview()
         for name in ["db1", "db2"] { overview.loginFailures[name] = ClientError(.refused(.accountLocked), at: name, "Account is locked") }
-        #expect(overview.alerts.map { $0.message.contains("its commits stop") } == [true, false])
-        #expect(overview.alerts.map { $0.hint.contains("SET sql_log_bin = 0") } == [true, false])
+        #expect(overview.alerts.map(\.code) == ["server_login", "primary_login", "server_login"])
+        #expect(overview.alerts.map { $0.hint.contains("SET sql_log_bin = 0") } == [true, false, false])
     }
 
     @Test func `advice is listed at its server, and is no alert`() {

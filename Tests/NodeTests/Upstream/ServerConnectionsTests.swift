@@ -61,6 +61,21 @@ extension UpstreamTests {
         try await stop(upstream, port)
     }
 
+    @Test(.timeLimit(.minutes(5))) func `what would keep the next dump from beginning is reported while this one runs`() async throws {
+        let fixture = try LogFixture()
+        let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next(), probeInterval: .milliseconds(10))
+        let port = try await SourcePort(ScriptedSource())
+        upstream.settingsChanged(settings(port))
+        upstream.ingestTermChanged(1)
+        try await wait { isPulled(port, by: upstream) }
+        port.change { $0.gtidMode = "ON_PERMISSIVE" }
+        try await wait { upstream.status.warnings.map(\.code) == ["gtid_mode"] }
+        port.change { $0.gtidMode = "ON" }
+        try await wait { upstream.status.warnings.isEmpty }
+        #expect(upstream.status.connections == 1)
+        try await stop(upstream, port)
+    }
+
     @Test(.timeLimit(.minutes(5))) func `a standby takes no connection that the leader needs, and gives its own back`() async throws {
         let fixture = try LogFixture()
         let upstream = try makeUpstream(fixture, MultiThreadedEventLoopGroup.singleton.next())

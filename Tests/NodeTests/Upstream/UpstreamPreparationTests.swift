@@ -175,6 +175,18 @@ import Testing
         #expect(failure?.missing == SourceFile.set("4-5"))
     }
 
+    @Test(arguments: [(true, false, true), (false, false, false), (true, true, false)])
+    func `only a registered primary is read in spite of purged transactions, and only of a stranger's`(
+        isRegistered: Bool, isKnown: Bool, isRead: Bool
+    ) {
+        let stranger = "11111111-1111-1111-1111-111111111111"
+        var log = ours(executed: "1-3")
+        (log.primaryUUID, log.ownSources) = (isRegistered ? Self.uuid : "", isKnown ? [Self.uuid, stranger] : [Self.uuid])
+        var preparation = UpstreamPreparation(log)
+        let failure = run(&preparation, facts: facts(purged: "\(stranger):1-5"), executed: "\(Self.uuid):1-9,\(stranger):1-5")
+        #expect(failure?.code == (isRead ? nil : "purged"))
+    }
+
     @Test(arguments: [false, true]) func `a paused archive is advised before a skip`(isPaused: Bool) {
         var log = ours(executed: "1-3")
         log.isArchivePaused = isPaused

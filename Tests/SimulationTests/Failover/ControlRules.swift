@@ -40,6 +40,8 @@ struct ControlRules {
             let count = automaticChanges.count { $0 + 3600 > now }
             return count >= settings.policy.maxPerHour ? "the primary is replaced after \(count) changes within an hour" : nil
         case .change(.choose(let name)):
+            // Its clients write there already.
+            if view.facts[name].map(FailoverDecision(view).isBypassed) == true { return nil }
             if settings[name]?.isLeaving == true { return "\(name) is chosen while it is being given back" }
             if primary.cause == .adoption, name != primary.target { return "\(name) is chosen while \(primary.target) is adopted" }
             if primary.cause.isAutomatic, !settings.policy.crossesZones, name != primary.target, let zone = settings[primary.former]?.zone,

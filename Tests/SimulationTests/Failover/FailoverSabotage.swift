@@ -62,4 +62,26 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case crossesZones
     /// A server that is being given back is still changed or chosen.
     case ignoresLeaving
+    /// A bypass marks only the primary.
+    case bypassSkipsReplicas
+    /// A bypass marks only the replicas.
+    case bypassSkipsPrimary
+    /// A bypass marks a replica without looking at it under the lock.
+    case bypassSkipsCheck
+    /// A bypass does not hold the primary's lock while it marks the replicas.
+    case bypassReleasesPrimary
+    /// A task does not check the mark under its lock.
+    case taskIgnoresMark
+    /// The leader does not notice marks.
+    case ignoresMarks
+    /// A bypass ends at a person's word, before commits wait again.
+    case endsBypassAtOnce
+
+    var needsBypass: Bool {
+        [
+            .bypassSkipsReplicas, .bypassSkipsPrimary, .bypassSkipsCheck, .bypassReleasesPrimary, .taskIgnoresMark, .ignoresMarks,
+            .endsBypassAtOnce,
+        ]
+        .contains(self)
+    }
 }

@@ -57,6 +57,12 @@ final class FailoverSimulation {
     /// The epoch of the last primary that Kingbus has opened for writes.
     private var openedEpoch: UInt64 = 0
 
+    /// Whether people run `bypass` in this run.
+    private let hasBypasses: Bool
+    private var runningBypasses = 0
+    /// Whether a person has overruled a bypass with `--force` or by hand, so that its commits may be lost.
+    private var isBypassOverruled = false
+
     private var nextRow = 1
     private var isHealed = false
     private var reportedAtEnd = 0
@@ -69,6 +75,7 @@ final class FailoverSimulation {
         var undone = 0
         var adoptions = 0
         var maintenances = 0
+        var bypasses = 0
     }
 
     private static let silence: UInt64 = 3_000_000
@@ -77,6 +84,7 @@ final class FailoverSimulation {
 
     init(seed: UInt64, sabotage: FailoverSabotage? = nil) {
         self.sabotage = sabotage
+        hasBypasses = sabotage?.needsBypass ?? seed.isMultiple(of: 3)
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
         settings.failover.isAutomatic = true
@@ -85,7 +93,7 @@ final class FailoverSimulation {
                 RegisteredServer(name: server.name, url: "mysql://k@\(server.name)", sealedPassword: [], serverUUID: "\(server.uuid)"),
                 at: 0)
             server.isReplicating = server.number > 0
-            lastSign[server.name] = 0
+            (lastSign[server.name], server.savesStart) = (0, hasBypasses)
         }
         servers[1].hasFilter = chance(10)
         // A gap needs this and much more, so its mutant always has it.
@@ -93,7 +101,7 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
-        if chance(70) { upgrade() } else if chance(50) { later(draw(0...Self.duration)) { $0.upgrade() } }
+        if chance(70) || hasBypasses { upgrade() } else if chance(50) { later(draw(0...Self.duration)) { $0.upgrade() } }
     }
 
     // MARK: - Running
@@ -107,6 +115,7 @@ final class FailoverSimulation {
         later(100_000) { $0.write() }
         later(draw(1_000_000...6_000_000)) { $0.causeFault() }
         later(draw(1_000_000...40_000_000)) { $0.beginMaintenance() }
+        for _ in 0..<3 where hasBypasses { later(draw(1_000_000...Self.duration)) { $0.bypass() } }
         at(Self.duration) { $0.heal() }
         while violation == nil, let (time, action) = queue.next() {
             now = time
@@ -140,6 +149,11 @@ final class FailoverSimulation {
     // MARK: - Rules
 
     private func checkReports() {
+        if hasBypasses, !isBypassOverruled, let bypassing = servers.first(where: { $0.isBypassing && $0.isRunning && !$0.isReadOnly }),
+            let other = servers.first(where: { $0 !== bypassing && $0.isRunning && !$0.isReadOnly && ($0.isBypassing || $0 === source) })
+        {
+            return fail("\(bypassing.name) reports commits in a bypass, and so does \(other.name)")
+        }
         for server in servers {
             while server.checkedReports < server.reported.count {
                 let row = server.reported[server.checkedReports]
@@ -159,6 +173,7 @@ final class FailoverSimulation {
             return "no server is the primary: \(settings.failover.primary.map { "\($0.server) is \($0.step)" } ?? "")"
         }
         guard settings.failover.maintenance.isEmpty else { return "a maintenance has not ended" }
+        guard runningBypasses == 0, servers.allSatisfy({ $0.mark == nil }) else { return "a bypass has not ended" }
         for server in servers {
             guard settings.failover[server.name]?.standing == .member else {
                 return "\(server.name) is \(settings.failover[server.name].map { "\($0.standing)" } ?? "gone")"
@@ -174,6 +189,9 @@ final class FailoverSimulation {
                 return nil
             }
             guard server.isReadOnly == (server.name != primary.name) else { return "\(server.name) has the wrong role" }
+            if !isBypassOverruled, let row = server.bypassedRows.subtracting(rows).first {
+                fail("\(server.name) has reported row \(row) in a bypass, and it is lost")
+            }
         }
         return nil
     }
@@ -267,6 +285,7 @@ final class FailoverSimulation {
         view.address = HostPort(host: "n1", port: 3307)
         view.now = wallClock
         view.featureLevel = settings.featureLevel
+        if sabotage != .ignoresMarks { view.take(marks: answers.values.compactMap(\.facts.bypass)) }
         sabotage?.falsify(&view)
         memory.complete(&view, with: recent, at: clock)
         if sabotage == .opensTooEarly { view.required = GTIDSet() }
@@ -301,7 +320,9 @@ final class FailoverSimulation {
         {
             fail("\(name) is chosen, and skips transactions that it needs")
         }
-        if case .close(.request, _, _, _) = change, let primary = settings.failover.primary, view.facts[primary.server] != nil {
+        if case .close(.request, _, _, _) = change, view.bypasses.isEmpty, let primary = settings.failover.primary,
+            view.facts[primary.server] != nil
+        {
             let next = view.facts.keys.filter { $0 != primary.server && (primary.target.isEmpty || $0 == primary.target) }
             if next.allSatisfy({ answers[$0]?.facts.hasBackupLock == true }) { fail("a sound primary is closed while a backup runs") }
         }
@@ -329,7 +350,7 @@ final class FailoverSimulation {
         case .change(let change):
             check(change, view)
             record(change, FailoverDecision(view).event(for: change), epoch)
-        case .perform(let task, let name): perform(task, at: name)
+        case .perform(let task, let name): perform(task, at: name, seeing: view.facts[name])
         }
     }
 
@@ -363,10 +384,14 @@ final class FailoverSimulation {
             simulation.ownStep = simulation.settings.failover.primary
             if case .open = change { simulation.totals.changes += 1 }
             simulation.note("\(change)")
+            // People are most likely to ask for it while a failover keeps them waiting.
+            if simulation.hasBypasses, simulation.settings.failover.primary?.step != .open || change.isOpening, simulation.chance(25) {
+                simulation.later(simulation.draw(0...300_000)) { $0.bypass() }
+            }
         }
     }
 
-    private func perform(_ task: ServerTask, at name: String) {
+    private func perform(_ task: ServerTask, at name: String, seeing facts: ObservedServer?) {
         guard let server = server(name) else { return }
         if sabotage == .keepsGTIDs, case .cover(let gtids, _) = task {
             // As if they were there.
@@ -392,6 +417,9 @@ final class FailoverSimulation {
             }
             let run = server.runCount
             if task.needsLock { server.lockHolder = session }
+            if task.needsLock, let facts, facts.bypass != server.mark, sabotage != .taskIgnoresMark {
+                return end(.init(failure: ServerTaskError(reason: "a bypass has begun", isOutdated: true)))
+            }
             if stopsAt == 1 { changeLeader() }
             step(of: term) { [self] in
                 guard task.needsLock ? server.lockHolder == session : server.runCount == run else {
@@ -531,8 +559,11 @@ final class FailoverSimulation {
         let (isForced, lossRisk) = (chance(30), lossRisk)
         // The node refuses a change if no other server can become the primary.
         guard !FailoverDecision(makeView()).candidates(besides: [settings.failover.primary?.server ?? ""]).isEmpty else { return }
+        let ended = isForced ? makeView().bypasses.map { $0.at(.ended) } : []
+        if !ended.isEmpty { isBypassOverruled = true }
         let isAccepted = commit(by: "ann") { settings in
-            isForced
+            settings.note(bypasses: ended)
+            return isForced
                 ? FailoverDecision.Change.close(.request, target: target.name, lossRisk: lossRisk, answeredAt: answeredAt).apply(
                     to: &settings, epoch: epoch, at: wallClock)
                 : settings.leavePrimary(to: target.name, at: wallClock)
@@ -546,7 +577,7 @@ final class FailoverSimulation {
 
     /// The last member is upgraded, and a person uses what that allows.
     private func upgrade() {
-        settings.featureLevel = chance(80) ? .seven : .five
+        settings.featureLevel = chance(80) || hasBypasses ? .seven : .five
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let maxPerHour = wallSecond > 1000 ? 1 : draw(1...3)
@@ -557,6 +588,35 @@ final class FailoverSimulation {
                 server.zone = zone
                 settings.register(server, at: wallClock)
             }
+            return true
+        }
+    }
+
+    /// A person runs `bypass`. The command can be slow, or die after any step.
+    private func bypass() {
+        guard !isHealed else { return }
+        let run = SimulatedBypass(at: servers, session: nextSession, until: chance(20) ? wallClock + 20_000_000 / wallSecond : 0, sabotage)
+        nextSession += 1
+        runningBypasses += 1
+        advance(run)
+    }
+
+    private func advance(_ run: SimulatedBypass) {
+        if chance(3) { run.end("dies") } else { run.advance() }
+        guard let outcome = run.outcome else { return later(draw(500...(chance(10) ? 4_000_000 : 20_000))) { $0.advance(run) } }
+        note("a bypass \(outcome)")
+        runningBypasses -= 1
+        guard outcome == "has begun" else { return }
+        totals.bypasses += 1
+        if chance(90) { later(draw(0...15_000_000)) { $0.endBypass() } }
+    }
+
+    private func endBypass() {
+        guard hasLeader else { return later(1_000_000) { $0.endBypass() } }
+        let ending = makeView().bypasses.map { $0.at(sabotage == .endsBypassAtOnce ? .ended : .ending) }
+        note("a person wants the bypass to end")
+        commit(by: "ann") { settings in
+            settings.note(bypasses: ending)
             return true
         }
     }
@@ -599,6 +659,7 @@ final class FailoverSimulation {
             guard server.isRunning, simulation.isReplica(server.name) else { return }
             server.isReplicating = false
             server.setWritable(true)
+            if server.mark != nil || simulation.runningBypasses > 0 { simulation.isBypassOverruled = true }
             simulation.later(simulation.draw(600_000...3_000_000)) { $0.adopt(server) }
             simulation.later(simulation.draw(8_000_000...15_000_000)) {
                 // If it was not adopted, or is not opened, the person gives up.
@@ -657,6 +718,10 @@ final class FailoverSimulation {
             _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())
         }
     }
+}
+
+extension FailoverDecision.Change {
+    fileprivate var isOpening: Bool { if case .open = self { true } else { false } }
 }
 
 extension ServerTask {

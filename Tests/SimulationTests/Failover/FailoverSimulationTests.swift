@@ -23,6 +23,7 @@ import Testing
             totals.kills += simulation.totals.kills
             totals.undone += simulation.totals.undone
             totals.adoptions += simulation.totals.adoptions
+            totals.bypasses += simulation.totals.bypasses
             totals.maintenances += simulation.totals.maintenances
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
             if let violation {
@@ -33,7 +34,7 @@ import Testing
         print(
             "\(totals.changes) changes of the primary, \(totals.kills) killed servers, \(totals.undone) undone, \(totals.reported) commits reported"
         )
-        print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances")
+        print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses")
     }
 
     @Test(arguments: FailoverSabotage.allCases)

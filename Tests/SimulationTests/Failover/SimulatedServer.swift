@@ -42,6 +42,17 @@ final class SimulatedServer {
     var lockHolder: Int?
     /// Increases whenever all sessions are ended.
     private(set) var runCount = 0
+    var mark: BypassMark?
+    /// Whether a bypass has switched the waiting off.
+    private(set) var isBypassing = false
+    /// Rows of commits that were reported during a bypass, and their transactions. They count among ``reportedAlone``.
+    private(set) var bypassedRows: Set<Int> = []
+    private var bypassed = GTIDSet()
+    /// Whether nobody has switched the waiting on or off since its start.
+    private var hasSavedSwitch = true
+    /// Whether `skip_replica_start` has an effect, and whether it is saved.
+    var savesStart = false
+    private var startsStopped = false
     /// Its surplus contains a statement that cannot be undone.
     var hasDDL = false
     /// Rows of commits that were reported to clients as successful.
@@ -83,7 +94,7 @@ final class SimulatedServer {
         facts.isReadOnly = isReadOnly
         facts.isSuperReadOnly = isReadOnly
         facts.isOffline = isOffline
-        facts.waitsForACK = waitsForACK
+        (facts.waitsForACK, facts.hasSavedSwitch, facts.bypass) = (waitsForACK, hasSavedSwitch && !waitsForACK, mark)
         facts.hasBackupLock = hasBackupLock && isReadOnly
         var channel = ReplicationChannel()
         channel.isReceiving = isReplicating
@@ -137,7 +148,11 @@ final class SimulatedServer {
             items[index].isWaiting = false
             execute(items[index].transaction)
             guard reports, items[index].hasClient, let row = items[index].transaction.row else { continue }
-            if isTampered { reportedAlone.insert(row) } else { reported.append(row) }
+            if isBypassing {
+                bypassedRows.insert(row)
+                bypassed.insert(items[index].transaction.gtid)
+            }
+            if isTampered || isBypassing { reportedAlone.insert(row) } else { reported.append(row) }
         }
     }
 
@@ -191,7 +206,8 @@ final class SimulatedServer {
     /// A crash soon after a person's change that Kingbus has not seen is a limit of the proof, which the manual names. So such a server is shut down.
     func kill() {
         guard !isTampered else { return shutDown() }
-        crashed = waiting
+        // The binlog does not show which commits have waited.
+        crashed = waiting.union(bypassed)
         isRunning = false
     }
 
@@ -214,6 +230,12 @@ final class SimulatedServer {
         endWaiting(through: items.count - 1, reports: true)
     }
 
+    /// The last statement of a bypass.
+    func bypass() {
+        (isBypassing, waitsForACK, isReadOnly, hasSavedSwitch) = (true, false, false, false)
+        endWaiting(through: items.count - 1, reports: true)
+    }
+
     /// A person changes `read_only` at a replica.
     func setWritable(_ isWritable: Bool) { (isTampered, isReadOnly) = (true, !isWritable) }
 
@@ -224,13 +246,14 @@ final class SimulatedServer {
         (isRunning, hasBackupLock, lockHolder, runCount) = (true, false, nil, runCount + 1)
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
-        (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, true, false)
+        (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, !(savesStart && startsStopped), false)
+        (isBypassing, hasSavedSwitch) = (false, true)
     }
 
     /// Removes the transactions at the end of the binlog that the log does not have, before a start. If there are others before them, all stay.
     func trim(to log: GTIDSet) -> GTIDSet {
         let missing = items.indices.filter { !log.contains(items[$0].transaction.gtid) }
-        guard let first = missing.first, missing.count == items.count - first, items[first].isWaiting else { return GTIDSet() }
+        guard let first = missing.first, missing.count == items.count - first, items[first].isWaiting, mark == nil else { return GTIDSet() }
         let removed = items[first...].reduce(into: GTIDSet()) { $0.insert($1.transaction.gtid) }
         items.removeSubrange(first...)
         lastNumber = 0
@@ -241,6 +264,7 @@ final class SimulatedServer {
     func clone(_ log: [Transaction]) {
         (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
         (serverID, skipped, hasGap, isOutOfOrder) = (number, GTIDSet(), false, false)
+        bypassed = GTIDSet()
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
@@ -256,8 +280,13 @@ final class SimulatedServer {
         }
         guard answers else { return failed("\(name) does not answer") }
         switch task {
-        case .open: (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
-        case .restoreWaiting: if !isReadOnly { (waitsForACK, isTampered) = (sabotage != .opensWithoutACKs, false) }
+        case .open:
+            (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
+            (isBypassing, hasSavedSwitch, startsStopped) = (false, false, true)
+        case .openWithoutWaiting: bypass()
+        case .removeMark: mark = nil
+        case .restoreWaiting:
+            if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
         case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents: break
         case .endLocks: hasBackupLock = false
         case .restoreReplica: if isReadOnly { waitsForACK = false }
@@ -265,7 +294,7 @@ final class SimulatedServer {
         case .receive: isReplicating = true
         case .endReplication:
             guard !hasBackupLock else { return failed("a backup runs") }
-            isReplicating = false
+            (isReplicating, startsStopped) = (false, true)
         case .fence:
             (hasBackupLock, runCount) = (false, runCount + 1)
             let unreported = sabotage == .fenceProvesAll ? waiting.union(executed) : waiting
@@ -287,7 +316,7 @@ final class SimulatedServer {
         case .cover(let gtids, _):
             guard !isReadOnly else { return failed("\(name) is read-only") }
             cover(gtids)
-        case .replicate: (isReplicating, isOffline) = (true, false)
+        case .replicate: (isReplicating, isOffline, startsStopped) = (true, false, false)
         }
         return ServerTask.Outcome()
     }

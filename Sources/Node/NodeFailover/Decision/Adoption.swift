@@ -39,6 +39,7 @@ package struct Adoption: Sendable {
         guard decision.isPromotedByHand(server.name) else { throw .notPromoted }
         guard view.required.isSubset(of: facts.executed) else { throw .lacks(view.required.subtracting(facts.executed)) }
         if let reason = decision.reasonNotToChoose(server, isNamed: true) { throw .unsuitable(reason) }
+        guard view.bypasses.isEmpty else { throw .lossRisk(ObservedServer.bypassRisk) }
         if let reason = view.lossRisk, let primary = view.settings.openPrimary {
             guard let old = decision.observed(primary.name), old.isReadOnly, old.executed.isSubset(of: facts.executed) else {
                 throw .lossRisk(reason)

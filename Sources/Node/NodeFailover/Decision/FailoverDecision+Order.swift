@@ -37,10 +37,14 @@ extension FailoverDecision {
             // The other one would skip its transactions.
             Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has its server_id"),
             Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in the zone \(zone)", "it is not in the zone \(zone)"),
+            Criterion(isWorse: isReturning(server), "it replicates", "it was the primary, and does not replicate again yet"),
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
             Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
         ]
     }
+
+    /// Whether it is a former primary on its way back, while another server is the primary.
+    package func isReturning(_ server: RegisteredServer) -> Bool { view.settings.openPrimary != nil && server.standing != .member }
 
     /// The names of these servers, the best one first.
     func ordered(_ servers: [RegisteredServer]) -> [String] {
@@ -63,6 +67,7 @@ extension FailoverDecision {
     package func reasonToPrefer(_ name: String, besides excluded: Set<String>) -> String {
         let lock = facts[name]?.lock.map { "; a failover ends the session that has \($0) there" } ?? ""
         if name == view.settings.primary?.target { return "it was asked for" + lock }
+        if facts[name].map(isBypassed) == true { return "a bypass has let its commits go on" }
         if name == wayBack { return "the planned change has not ended in time" }
         guard let rival = candidates(besides: excluded.union([name])).first else {
             let slow = candidates(besides: [name]).first { $0 != view.settings.openPrimary?.name }
@@ -73,7 +78,24 @@ extension FailoverDecision {
 
     /// The event for the history that only the leader can make; nil if the settings show everything about the change.
     func event(for change: Change) -> HistoryEvent? {
-        guard case .choose(let name) = change, let primary = view.settings.primary else { return nil }
+        switch change {
+        case .choose(let name): return event(forChoiceOf: name)
+        case .bypasses(let bypasses): return event(forBypasses: bypasses)
+        case .keep:
+            let wait = view.leavingWait.isEmpty ? "it has not ended in time" : "it has waited too long for \(view.leavingWait)"
+            let reason = !view.bypasses.isEmpty ? "a bypass has begun" : view.isOwnStep ? wait : "the leader has changed"
+            return HistoryEvent(.cancelled, "the change was given up, because \(reason)", subject: view.settings.primary?.server ?? "")
+        case .standing(.undoing, let name, _, let surplus, _):
+            guard let readers = view.formerReaders[name], !readers.isEmpty else { return nil }
+            let names = readers.map(\.name).joined(separator: ", ")
+            return HistoryEvent(
+                .server, "\(names) read from \(name), and may keep the transactions that are undone there: \(surplus)", subject: name)
+        default: return nil
+        }
+    }
+
+    private func event(forChoiceOf name: String) -> HistoryEvent? {
+        guard let primary = view.settings.primary else { return nil }
         let givenUp = primary.step == .chosen && primary.server != name ? [primary.server] : []
         let reason = reasonToPrefer(name, besides: view.failed.union(givenUp))
         let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToOpen($0) }.map { "; \(other): \($0)" } }

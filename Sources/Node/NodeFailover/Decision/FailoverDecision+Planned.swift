@@ -50,7 +50,7 @@ extension FailoverDecision {
         return .wait(for: "\(candidates.joined(separator: " or ")) to have everything")
     }
 
-    private func giveUp(at name: String, _ old: ObservedServer) -> Action {
+    func giveUp(at name: String, _ old: ObservedServer) -> Action {
         // It may have restarted in the meantime, and lost transactions.
         if old.isYetToBeOpened { return .change(.keep) }
         if old.isReadOnly { return .perform(.open, on: name) }

@@ -99,7 +99,9 @@ extension FailoverDecision {
             return prove(errant, at: server, unprovedReason: Self.writtenToReplica) ?? cover(errant, of: server)
         }
         if view.settings.openPrimary == nil || view.isPrimarySilent, let action = examineOwnTransactions(of: server) { return action }
-        if let action = move(server, facts) { return action }
+        // A playbook may set read_only by an inventory in which this server is still the primary.
+        if !facts.isReadOnly, server.priority > 0, !isPromotedByHand(server.name) { return .perform(.makeReadOnly, on: server.name) }
+        if let action = move(server, facts) ?? removeMark(at: server.name, facts) { return action }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
         return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil
     }
@@ -107,6 +109,8 @@ extension FailoverDecision {
     // MARK: - Former primaries
 
     private func bringBack(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+        // It keeps its clients unless another primary has them.
+        guard !isBypassed(facts) || view.settings.openPrimary.flatMap({ observed($0.name) })?.isReadOnly == false else { return nil }
         let undone = undone(at: server, facts)
         /// The transactions that only this server has, without those that are undone already.
         let surplus = facts.executed.subtracting(view.log).subtracting(undone)
@@ -132,7 +136,8 @@ extension FailoverDecision {
             if facts.isOpen { return next(.fenced) }
             if !surplus.isEmpty {
                 let shutdown = facts.hasReportedWithoutACK ? "it was shut down while commits waited, or they have stopped waiting" : nil
-                return undo(ifProved: prove(surplus, at: server, unprovedReason: server.reason.isEmpty ? shutdown : server.reason))
+                let reason = !server.reason.isEmpty ? server.reason : facts.wasBypassed ? ObservedServer.bypassRisk : shutdown
+                return undo(ifProved: prove(surplus, at: server, unprovedReason: reason))
             }
             // The surplus was removed from its binary log before the server started.
             if !undone.isEmpty { return next(.undone) }

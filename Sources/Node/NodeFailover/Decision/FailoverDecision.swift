@@ -42,6 +42,15 @@ package struct FailoverDecision {
         package var isPulling = false
         /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
         package var isBarred = false
+        /// The bypasses that have not ended, the newest last; see ``take(marks:remembered:)``.
+        package var bypasses: [BypassRecord] = []
+        /// The ids of the bypasses that a leader has recorded.
+        var recordedBypasses: Set<UInt64> = []
+        var bypassProgress = BypassProgress()
+        /// The readers of each server when it last accepted writes, apart from the nodes and the registered servers.
+        var formerReaders: [String: [DirectReader]] = [:]
+        /// What a planned change has last waited for; empty if that is not known.
+        var leavingWait = ""
         /// Whether this leader has written the current step itself.
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.
@@ -114,6 +123,8 @@ package struct FailoverDecision {
         case choose(String)
         case open(String)
         case events(ScheduledEvents)
+        /// Bypasses have begun or ended.
+        case bypasses([BypassRecord])
         case standing(
             RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "",
             holdCause: RegisteredServer.HoldCause = .other)
@@ -150,6 +161,9 @@ package struct FailoverDecision {
                 return settings.setStanding(.left, of: primary.server, reason: "its commits have never waited for the cluster")
             case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
             case .events(let events): return settings.remember(events)
+            case .bypasses(let bypasses):
+                settings.note(bypasses: bypasses)
+                return true
             case .standing(.held, let name, let surplus, let reason, let cause):
                 return settings.hold(name, because: cause, surplus: surplus, reason: reason)
             case .standing(let standing, let name, let surplus, let reason, _):
@@ -182,6 +196,7 @@ package struct FailoverDecision {
     /// What ``next`` would be without maintenance of the cluster.
     var wanted: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
+        if let action = followBypass(primary) { return action }
         // The server that a person has named may have clients already. It must not look as if it were gone.
         if view.settings.openPrimary == nil, view.outdated.contains(primary.target) { return .wait(for: primary.target) }
         switch primary.step {
@@ -244,18 +259,20 @@ package struct FailoverDecision {
         {
             return .change(.trust(serverUUID: facts.serverUUID))
         }
+        guard view.bypasses.isEmpty else { return keepBypassed(name, facts) }
         if isNew {
-            guard facts.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
+            guard facts.isStored(in: view.log) else { return .wait(for: "the last transactions of \(name)") }
             return closeOthers(besides: name) ?? .perform(.open, on: name)
         }
         // Somebody has changed settings that Kingbus made when it opened the server.
         guard !view.restored.contains(name) else { return nil }
         // Without a connection, commits would wait for an ACK that nobody sends. With a backlog, they would wait until all of it is stored.
-        let hasCaughtUp = facts.executed.subtracting(facts.purged).isSubset(of: view.log)
+        let hasCaughtUp = facts.isStored(in: view.log)
         if view.isPulling, facts.waitsForACK ? !facts.wrongSemiSyncSettings.isEmpty : hasCaughtUp {
             return .perform(.restoreWaiting, on: name)
         }
         guard facts.startsClosed else { return .perform(.restorePrimary, on: name) }
+        if facts.waitsWithoutLimit, hasCaughtUp, let action = removeMark(at: name, facts) { return action }
         let looksBroken = facts.channel?.hasPosition == true && facts.grants?.has("RELOAD") == true && !facts.hasLock
         return looksBroken ? .perform(.resetChannel, on: name) : nil
     }
@@ -296,7 +313,7 @@ package struct FailoverDecision {
 
     /// The replicas that accept writes, and may be taken for the primary. Former primaries are not among them: their commits wait, and Kingbus
     /// closes them. Nor is a server with the priority 0 that still replicates, such as one for reports with tables of its own.
-    private func writableServers(besides excluded: Set<String>) -> [String] {
+    func writableServers(besides excluded: Set<String>) -> [String] {
         view.settings.servers.filter { server in
             guard !excluded.contains(server.name), [.member, .held].contains(server.standing),
                 let facts = observed(server.name) ?? view.unsettled[server.name]
@@ -325,7 +342,7 @@ package struct FailoverDecision {
     }
 
     /// What must happen before a server is opened; nil if no other one accepts writes.
-    private func closeOthers(besides name: String) -> Action? {
+    func closeOthers(besides name: String) -> Action? {
         // Going back only restores what was there seconds ago, unless clients have moved to the other server since.
         let isBack = name == wayBack && serversWithClients.allSatisfy { $0 == name }
         guard let other = writableServers(besides: [name]).first(where: { !isBack || !staysWritable($0) }) else { return nil }

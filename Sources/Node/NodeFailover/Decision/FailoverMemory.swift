@@ -22,6 +22,11 @@ struct FailoverMemory: Sendable {
     private var plannedAt: NIODeadline?
     /// See ``FailoverDecision/View/unmoved``.
     private var unmoved: Set<String> = []
+    /// The replicas whose receiver was stopped when no task had touched it.
+    private var stoppedByPerson: Set<String> = []
+    private var bypassProgress = BypassProgress()
+    /// See ``FailoverDecision/View/leavingWait``.
+    private var leavingWait = ""
     /// Candidates that failed in this epoch.
     private var failed: Set<String> = []
     /// When each server was last changed.
@@ -57,7 +62,7 @@ struct FailoverMemory: Sendable {
             } else if step.step == .leaving || step.step != .open && step.target != self.step?.target {
                 plannedAt = nil
             }
-            (self.step, stepSeenAt) = (step, now)
+            (self.step, stepSeenAt, leavingWait) = (step, now, "")
         }
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
@@ -74,7 +79,14 @@ struct FailoverMemory: Sendable {
         }
         view.facts = view.facts.filter { view.unsettled[$0.key] == nil }
         // That session may be ended between two statements that change the source.
-        unmoved.formUnion(view.unsettled.filter { $0.value.channel?.isApplying == true }.keys)
+        unmoved.formUnion(view.unsettled.filter { $0.value.channel?.isApplying == true && !stoppedByPerson.contains($0.key) }.keys)
+        for (name, facts) in view.facts where running[name] == nil {
+            if facts.channel?.isReceiving == true || unmoved.contains(name) {
+                stoppedByPerson.remove(name)
+            } else {
+                stoppedByPerson.insert(name)
+            }
+        }
         wasLeaving = step.step == .leaving && view.facts[step.server]?.isSuperReadOnly == true
         view.plannedAge = plannedAt.map { Double((now - $0).nanoseconds) / 1e9 }
         unmoved = unmoved.filter { view.facts[$0]?.channel?.isReceiving != true || answers[$0]?.hasTask == true }
@@ -87,6 +99,16 @@ struct FailoverMemory: Sendable {
         view.running = running
         view.areEventsBackingOff = eventsRetryTime > now
         view.evidence = evidence
+        bypassProgress.take(view, answers, at: now)
+        (view.bypassProgress, view.leavingWait) = (bypassProgress, leavingWait)
+    }
+
+    /// Notes the action of a decision.
+    mutating func decided(_ action: FailoverDecision.Action) {
+        guard let step, step.step == .leaving, action != .perform(.open, on: step.server), running[step.server] != .open,
+            case let reason = action.waitsFor, !reason.isEmpty, reason != step.server
+        else { return }
+        leavingWait = reason
     }
 
     private mutating func forgetOutdatedEvidence(_ settings: FailoverSettings) {

@@ -8,6 +8,8 @@ import NIOCore
 struct FailoverStatus: Sendable {
     /// How long a failure is reported. Perhaps there is no later task at the server whose success would end the report.
     static let failureTime = TimeAmount.seconds(60)
+    /// The same if nothing is left to do. The command that has asked for a change needs a moment to read the failure.
+    private static let settledTime = TimeAmount.seconds(10)
 
     /// What the last decision waits for; empty if nothing has to be done.
     private(set) var waitsFor = ""
@@ -21,7 +23,8 @@ struct FailoverStatus: Sendable {
     /// Notes the next action, and forgets old failures.
     mutating func decided(_ action: FailoverDecision.Action, at now: NIODeadline) {
         waitsFor = action.waitsFor
-        failures = failures.filter { now - $0.value.at < Self.failureTime }
+        let time = action == .wait(for: "") ? Self.settledTime : Self.failureTime
+        failures = failures.filter { now - $0.value.at < time }
     }
 
     /// Forgets the failures of servers that are not registered any more.

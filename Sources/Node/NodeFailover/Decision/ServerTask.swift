@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import Logging
+import MySQLClient
 
 /// A change at one server, or a question that takes long. Each one can be repeated, also after only a part of it was done.
 enum ServerTask: Hashable, Sendable {
@@ -8,6 +9,10 @@ enum ServerTask: Hashable, Sendable {
     case endEarlierTask
     /// Accept writes whose commits wait for an ACK.
     case open
+    /// Accept writes whose commits do not wait, after a restart during a bypass.
+    case openWithoutWaiting
+    /// Remove the ``BypassMark``.
+    case removeMark
     /// Make the primary's commits wait for an ACK again, without a time limit.
     case restoreWaiting
     /// Make the primary start read-only and without replication.
@@ -61,7 +66,7 @@ extension ServerTask {
     var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
 
     /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
-    var isOptional: Bool { isRestoring || self == .endLocks || self == .resetChannel }
+    var isOptional: Bool { isRestoring || [.endLocks, .resetChannel, .removeMark].contains(self) }
 
     /// For the log.
     var name: String {
@@ -69,7 +74,8 @@ extension ServerTask {
         case .endEarlierTask: "end earlier task"
         case .endLocks: "end locks"
         case .resetChannel: "reset channel"
-        case .open: "open"
+        case .open, .openWithoutWaiting: "open"
+        case .removeMark: "remove mark"
         case .restoreWaiting, .restorePrimary, .restoreReplica: "restore"
         case .makeReadOnly: "make read-only"
         case .receive: "receive"
@@ -89,7 +95,8 @@ extension ServerTask {
         case .endEarlierTask: "end the session of an earlier task"
         case .endLocks: "end the sessions that lock it"
         case .resetChannel: "forget its former source"
-        case .open: "accept writes"
+        case .open, .openWithoutWaiting: "accept writes"
+        case .removeMark: "remove the mark of a bypass"
         case .restoreWaiting: "make its commits wait for the cluster"
         case .restorePrimary, .restoreReplica: "save the settings for its next start"
         case .makeReadOnly: "become read-only"
@@ -131,6 +138,8 @@ extension ServerTask {
         switch self {
         case .endEarlierTask, .examine, .undo, .fence, .cover: break
         case .open: try session.open()
+        case .openWithoutWaiting: try session.openWithoutWaiting()
+        case .removeMark: for statement in try session.bypassMark()?.removal ?? [] { try session.run(statement) }
         case .restoreWaiting: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()
         case .resetChannel: try session.run("RESET REPLICA")
@@ -141,6 +150,9 @@ extension ServerTask {
             guard !ids.isEmpty else { return }
             target.tools.logger.warning("\(target.name): sessions whose locks delay the failover are ended: \(ids.joined(separator: ", "))")
         case .receive(let address):
+            if target.isReceiving, case let channel = try session.defaultChannel(), !channel.isReceiving, channel.error.isEmpty {
+                throw ServerTaskError(reason: "somebody has stopped its receiver", isOutdated: true)
+            }
             try session.createChannel(target.login)
             try session.receive(from: address)
         case .endReplication: try session.endReplication()

@@ -16,6 +16,7 @@ package struct ServerInventory: Sendable {
     var options: Set<String> = []
     /// The `server_uuid` of each of its semi-synchronous replicas; empty without performance_schema.
     var acknowledgers: Set<String> = []
+    package var readers: [DirectReader] = []
     /// Nil without a default channel.
     var channel: FormerSettings.Channel?
 
@@ -29,6 +30,7 @@ package struct ServerInventory: Sendable {
             guard case .server = error.code else { throw error }
             replica = ReplicaServer(facts: facts)
         }
+        readers = try DirectReader.all(at: connection)
         plugins = Set(try ServerPlugin.active(at: connection).map(\.name))
         if let rows = try connection.permitted(
             "SELECT VARIABLE_NAME FROM performance_schema.variables_info WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC', 'PERSISTED')")

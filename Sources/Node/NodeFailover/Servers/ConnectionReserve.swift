@@ -1,7 +1,7 @@
 import Common
 import MySQLClient
 
-/// Idle connections to the primary, for the ``Fence`` after it has been replaced.
+/// Idle connections to the primary, for a bypass, and for the ``Fence`` after it has been replaced.
 ///
 /// Nobody can log in there if a CREATE USER or GRANT waits for its ACK, or if waiting commits have taken all connections. A node's other connections
 /// are given up when the server is silent, but these have no time limit.
@@ -22,21 +22,36 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     private let monitor = Monitor()
     /// The newest is the last.
     private var kept: [Kept] = []
+    private var taken: (id: UInt32, facts: ObservedServer)?
 
-    /// Keeps a new login instead of the oldest one if commits at its server wait for ACKs. Otherwise it keeps none.
+    /// Keeps a new login instead of the oldest one if commits at its server wait for ACKs, or will after a bypass. Otherwise it keeps none.
     func renew(with connection: MySQLConnection, _ facts: ObservedServer) {
         // The last connections of a server are for its clients, the dump and the tasks.
         guard facts.hasFreeConnection else { return }
         func isLow(_ limit: String) -> Bool { (1..<Self.ampleConnections).contains(facts[limit].flatMap { Int($0) } ?? 0) }
         // One is enough to raise max_connections.
-        let count = !facts.waitsForACK || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : 3
+        let isAwaited = facts.waitsForACK || facts.wasBypassed && !facts.isReadOnly
+        let count = !isAwaited || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : 3
         guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return }
         connection.stopProbing()
         monitor.locked { kept = (kept + [Kept(connection: connection, facts: facts)]).suffix(count) }
     }
 
     /// Hands a connection over; nil if there is none, or the server does not answer.
-    func take() -> MySQLConnection? { monitor.locked { isAnswering() ? kept.popLast()?.connection : nil } }
+    func take() -> MySQLConnection? {
+        monitor.locked {
+            guard isAnswering(), let last = kept.popLast() else { return nil }
+            taken = (last.connection.connectionID, last.facts)
+            return last.connection
+        }
+    }
+
+    /// Keeps a connection again if it is the one that was taken last.
+    func takeBack(_ connection: MySQLConnection) {
+        monitor.locked {
+            if let last = taken.take(), last.id == connection.connectionID { kept.append(Kept(connection: connection, facts: last.facts)) }
+        }
+    }
 
     /// Asks the server for its state. The connections are given up if it no longer needs a fence.
     ///
@@ -46,6 +61,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
             guard isAnswering(), var last = kept.popLast(), let hasTask = try? TaskLock.isHeld(at: last.connection),
                 (try? last.facts.refresh(over: last.connection)) != nil
             else { return nil }
+            do { last.facts.bypass = try BypassMark.read(at: last.connection) } catch { return nil }
             kept = last.facts.waitsForACK ? kept + [last] : []
             return (last.facts, hasTask)
         }

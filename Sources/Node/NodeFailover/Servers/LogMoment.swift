@@ -13,8 +13,13 @@ struct LogMoment: Sendable {
     var index: UInt64 = 0
     /// Whether it has all that the cluster had a moment ago.
     var isCurrent = true
+    /// Whether the cluster is meant to pull.
+    var isStarted = true
     /// Returns the time since the first of some transactions was committed, in seconds; nil if that is not known. It may wait for the disk.
     var ageOfFirst: @Sendable (GTIDSet) -> UInt64? = { _ in 0 }
+
+    /// See ``ObservedServer/isUnattended``.
+    var isUnattended: Bool { !isStarted || !isCurrent }
 }
 
 /// How old this node's log is, and when its transactions were committed.
@@ -36,7 +41,10 @@ package struct LogTimes: Sendable {
     }
 
     func moment(of state: LogState) -> LogMoment {
-        LogMoment(required: state.requiredOfServers, index: state.index, isCurrent: ageSeconds() < LogMoment.currentSeconds) { gtids in
+        LogMoment(
+            required: state.requiredOfServers, index: state.index, isCurrent: ageSeconds() < LogMoment.currentSeconds,
+            isStarted: state.settings.upstream.isStarted
+        ) { gtids in
             let (waiter, deadline) = (Waiter<UInt64?>(), MonotonicTime.inMilliseconds(Self.searchTimeout))
             Task { waiter.answer(await firstCommit(gtids, deadline)) }
             guard case let time?? = waiter.wait(until: deadline) else { return nil }

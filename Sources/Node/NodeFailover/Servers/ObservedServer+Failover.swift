@@ -1,3 +1,5 @@
+import Common
+import LogFormat
 import MySQLClient
 
 /// What the state of a registered server means for a failover.
@@ -24,6 +26,17 @@ extension ObservedServer {
         }
         return weaknesses
     }
+
+    /// Whether each commit that begins now waits for an ACK, however long that takes.
+    var waitsWithoutLimit: Bool { waitsForACK && !hasStoppedWaiting && wrongSemiSyncSettings.isEmpty }
+
+    /// Whether the log has all committed transactions of its binary log.
+    func isStored(in log: GTIDSet) -> Bool { executed.subtracting(purged).isSubset(of: log) }
+
+    /// Whether it is or was the primary of a bypass, and still has the mark. Then a crash does not prove that its last commits were not reported.
+    var wasBypassed: Bool { bypass?.record.primaryUUID == serverUUID }
+
+    static let bypassRisk = "a bypass has let its commits go on without the cluster"
 
     package var wrongSemiSyncSettings: [Finding] {
         findings(for: .primary, .restored).filter { finding in Requirement.semiSyncSettings.contains { $0.name == finding.requirement } }
@@ -54,4 +67,13 @@ extension ObservedServer {
 
     /// Whether it can get back the transactions that it has lost. If it had already replicated later ones, the lost ones would overwrite newer rows.
     var canGetBack: Bool { self["skip_replica_start"] == "ON" && (!isReplicating || Self.borrowedServerIDs.contains(serverID)) }
+}
+
+extension [DirectReader] {
+    /// Without the nodes and the registered servers.
+    package func besides(_ state: LogState) -> [DirectReader] {
+        filter { reader in
+            reader.serverID != state.serverID && !state.settings.failover.servers.contains { $0.serverUUID == reader.serverUUID }
+        }
+    }
 }

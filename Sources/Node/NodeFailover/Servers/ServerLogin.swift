@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import MySQLWire
 import NIOCore
 import Synchronization
 
@@ -11,7 +12,10 @@ struct ServerLogin {
     /// It is shorter, so that a link that fails can be told from a server that is slow.
     private static let linkTimeout: UInt64 = 800
 
-    let target: ServerTarget
+    /// Another URL or password may be tried at once.
+    var target: ServerTarget {
+        didSet { if !target.hasLogin(of: oldValue) { rateLimiter = LoginRateLimiter() } }
+    }
     /// Ends the thread's wait.
     let stopper = Stopper()
     private var rateLimiter = LoginRateLimiter()
@@ -25,7 +29,7 @@ struct ServerLogin {
     ///
     /// - Parameter onGreeting: called if the server sends its first packet.
     /// - Returns: `hasTask` is ``ServerMonitor/Answer/hasTask``.
-    mutating func connect(onGreeting: @escaping @Sendable () -> Void) throws(ClientError) -> (
+    mutating func connect(isUnattended: Bool, onGreeting: @escaping @Sendable () -> Void) throws(ClientError) -> (
         connection: MySQLConnection, facts: ObservedServer, hasTask: Bool
     ) {
         let wasGreeted = Mutex(false)
@@ -43,7 +47,8 @@ struct ServerLogin {
         do throws(ClientError) {
             let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
             let hasTask = try TaskLock.isHeld(at: connection)
-            let facts = try ObservedServer(of: connection)
+            var facts = try ObservedServer(of: connection, isUnattended: isUnattended)
+            (facts.bypass, facts.readers) = (try BypassMark.read(at: connection), try DirectReader.all(at: connection))
             // If this node's machine fails, the server would keep the session for hours.
             try connection.query("SET SESSION wait_timeout = 60")
             connection.answerTimeoutMilliseconds = Self.timeout
@@ -54,4 +59,9 @@ struct ServerLogin {
             throw error
         }
     }
+}
+
+extension ServerTarget {
+    /// Whether both have the same URL and password.
+    func hasLogin(of other: ServerTarget) -> Bool { url == other.url && password == other.password }
 }

@@ -21,6 +21,10 @@ struct ServerTarget: Sendable {
     var login: NodeLogin?
     /// See ``RegisteredServer/answeredAt``.
     var answeredAt: UInt64?
+    /// The id in its ``BypassMark`` when the task was decided, or 0 if it had none; nil if that does not matter.
+    var bypassID: UInt64?
+    /// Whether its receiver ran when the task was decided.
+    var isReceiving = false
     /// For the ``Fence``.
     var reserve: ConnectionReserve?
 }
@@ -61,6 +65,9 @@ package final class ServerMonitor: Sendable {
     /// The last answer of each server that has ever answered this node, however old.
     package var lastAnswers: [String: Answer] { watchers.compactMapValues(\.lastAnswer) }
 
+    /// The readers of each server when it last accepted writes.
+    var formerReaders: [String: [DirectReader]] { watchers.mapValues(\.formerReaders) }
+
     /// Why a new login fails, for each server that is alive.
     package var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
 
@@ -83,7 +90,7 @@ package final class ServerMonitor: Sendable {
             guard !state.isStopped else { return [] }
             var watchers: [String: ServerPoller] = [:]
             for server in servers {
-                if let known = state.watchers[server.name], known.isAt(server) {
+                if let known = state.watchers[server.name], known.takeLogin(of: server) {
                     watchers[server.name] = known
                 } else {
                     watchers[server.name] = ServerPoller(of: server, isHurried: state.isHurried, logger: logger, log: log) {

@@ -1,6 +1,7 @@
 import Common
 import Logging
 import MySQLClient
+import MySQLWire
 import NIOCore
 
 /// Asks one server for its state at regular intervals.
@@ -9,6 +10,12 @@ import NIOCore
 /// login, and asks for everything. That can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
 final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
     private struct Shared {
+        var target: ServerTarget
+        /// Whether the connection of the first thread was made with another URL. It is kept until there is a new one.
+        var isOutdated = false
+        /// That new one, until the first thread takes it.
+        var replacement: (connection: MySQLConnection, facts: ObservedServer)?
+        var formerReaders: [DirectReader] = []
         var answer: ServerMonitor.Answer?
         var answeredAt = NIODeadline.uptimeNanoseconds(0)
         /// The time of the last sign of life. At first, it is the time at which this watcher began, because the server has not been asked yet.
@@ -57,7 +64,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private static let loginIntervals: (usual: UInt64, retry: UInt64) = (5000, 1000)
 
     let reserve = ConnectionReserve()
-    private let target: ServerTarget
+    private let name: String
     private let logger: Logger
     private let log: @Sendable () -> LogMoment
     private let onChange: @Sendable () -> Void
@@ -82,11 +89,11 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         of target: ServerTarget, isHurried: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment,
         onChange: @escaping @Sendable () -> Void
     ) {
-        self.target = target
+        name = target.name
         self.logger = logger
         self.log = log
         self.onChange = onChange
-        shared = Shared(isHurried: isHurried)
+        shared = Shared(target: target, isHurried: isHurried)
         login = ServerLogin(to: target)
         let second = ServerLogin(to: target)
         stoppers = [login.stopper, second.stopper]
@@ -94,8 +101,24 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         WorkerThread { [self] in checkLogins(second) }.detach()
     }
 
-    /// Whether the server's URL and password are still the same.
-    func isAt(_ other: ServerTarget) -> Bool { target.url == other.url && target.password == other.password }
+    /// Uses the URL and the password of `other` from now on, if it is the same server. The open connections and the last answer stay, because a new
+    /// login may not be possible.
+    ///
+    /// - Returns: false if it has another address or `server_uuid`.
+    func takeLogin(of other: ServerTarget) -> Bool {
+        monitor.locked {
+            let old = shared.target
+            guard (old.url.host, old.url.port, old.serverUUID) == (other.url.host, other.url.port, other.serverUUID) else { return false }
+            guard !old.hasLogin(of: other) else { return true }
+            (shared.target, shared.isOutdated) = (other, shared.isOutdated || old.url != other.url)
+            (shared.failure, shared.isAsked) = (nil, true)
+            monitor.changed()
+            return true
+        }
+    }
+
+    /// Its readers when it last accepted writes.
+    var formerReaders: [DirectReader] { monitor.locked { shared.formerReaders } }
 
     /// The last answer; nil if it is too old, or the link flaps.
     var answer: ServerMonitor.Answer? {
@@ -176,12 +199,17 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     ///
     /// - Returns: how long to wait after that, in milliseconds, and whether the answer differs from the last one.
     private func turn() -> (pause: UInt64, hasNews: Bool) {
+        login.target = monitor.locked { shared.target }
+        if let replacement = monitor.locked({ shared.replacement.take() }), session != nil {
+            session = replacement
+            login.stopper.watch(replacement.connection)
+        }
         guard session != nil || login.isDue else { return (Self.interval, false) }
         let begin = NIODeadline.now()
         do throws(ClientError) {
             let (facts, hasTask) = try question()
             let hasNews = take(facts, hasTask: hasTask, askedAt: begin)
-            if problem != nil { logger.notice("the MySQL server \(target.name) answers again") }
+            if problem != nil { logger.notice("the MySQL server \(name) answers again") }
             problem = nil
             let isUrgent = monitor.locked { shared.isHurried || shared.mayOpenSoon }
             return (session != nil && isUrgent ? Self.hurriedInterval : Self.interval, hasNews)
@@ -196,7 +224,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 return shared.seenAt >= begin
             }
             if problem != error.reason, !login.stopper.isStopped {
-                logger.warning("the MySQL server \(target.name) cannot be asked: \(error)")
+                logger.warning("the MySQL server \(name) cannot be asked: \(error)")
             }
             problem = error.reason
             return (hasSign && error.code != .unreachable ? Self.interval : Self.retryInterval, false)
@@ -211,7 +239,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 facts.adopt(newer.facts)
                 eventsReadAt = GTIDSet()
             }
+            facts.isUnattended = log().isUnattended
             try facts.refresh(over: connection)
+            facts.bypass = try BypassMark.read(at: connection)
             // A person may have disabled an event just before a planned change.
             if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
                 try facts.readEvents(over: connection)
@@ -224,7 +254,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
         // Without an answer, a former primary that lets nobody in would never be fenced.
         if isLockedOut, !monitor.locked({ shared.isPrimary }), let answer = reserve.ask() { return answer }
-        let (connection, facts, hasTask) = try login.connect { [weak self] in
+        let (connection, facts, hasTask) = try login.connect(isUnattended: log().isUnattended) { [weak self] in
             guard let self else { return }
             monitor.locked {
                 shared.isLoggingIn = true
@@ -248,6 +278,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             last?.facts.time = facts.time
             shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
             shared.answeredAt = .now()
+            // The fence ends the readers' connections while the server still accepts writes.
+            if !facts.isReadOnly, !facts.isOffline { shared.formerReaders = facts.readers }
             shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil
             shared.see()
             return facts != last?.facts || hasTask != last?.hasTask
@@ -260,19 +292,27 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var login = login
         var failures = 0
         while login.stopper.pause(milliseconds: (1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
+            let isOutdated: Bool
+            (login.target, isOutdated) = monitor.locked { (shared.target, shared.isOutdated) }
             // Without a connection, the other thread logs in all the time.
             guard let connectedAt = monitor.locked({ shared.connectedAt }), login.isDue else { continue }
             let askedAt = NIODeadline.now()
             var answer: ServerMonitor.Answer?
             var failure: ClientError?
             do throws(ClientError) {
-                let (connection, facts, _) = try login.connect {}
+                let (connection, facts, _) = try login.connect(isUnattended: log().isUnattended) {}
                 answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
-                reserve.renew(with: connection, facts)
+                if isOutdated, facts.hasFreeConnection {
+                    monitor.locked {
+                        (shared.replacement, shared.isOutdated) = ((connection, facts), shared.target.url != login.target.url)
+                    }
+                } else {
+                    reserve.renew(with: connection, facts)
+                }
             } catch { failure = error }
             failures = failure == nil ? 0 : failures + 1
             monitor.locked {
-                guard shared.connectedAt == connectedAt else { return }
+                guard shared.connectedAt == connectedAt, shared.target.hasLogin(of: login.target) else { return }
                 shared.complete = answer
                 // A busy server is slow or full for a moment. If the fence ends a login in the middle, TLS fails.
                 let mayPass = failure.map { $0.isTransient || $0.code == .tls } ?? false

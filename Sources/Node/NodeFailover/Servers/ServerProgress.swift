@@ -9,7 +9,7 @@ import NodeUpstream
 /// `Seconds_Behind_Source` does not show this. It is 0 while a replica gets nothing, or drops what it gets.
 package struct ServerProgress: Hashable, Sendable {
     /// The time for which something must last before it counts, in seconds.
-    static let stuckSeconds: UInt64 = 5
+    package static let stuckSeconds: UInt64 = 5
     /// Servers are asked once a second. After a longer pause, the answer before says nothing about the lag.
     private static let maxPause = TimeAmount.milliseconds(1900)
 
@@ -26,6 +26,8 @@ package struct ServerProgress: Hashable, Sendable {
     private(set) var starvedSeconds: UInt64 = 0
     /// For how long a commit has been under way, while none has ended and neither the binary log nor the cluster's log has grown, in seconds.
     private(set) var commitSeconds: UInt64 = 0
+    /// For how long commits have waited for an ACK while none has ended, in seconds. Unlike ``commitSeconds``, it goes on while the log grows.
+    package private(set) var awaitingSeconds: UInt64 = 0
     /// For how long a commit has waited for the server itself while no other one has ended, in seconds. A full or hanging disk looks like this,
     /// and so does the sync of a very large transaction. Time in which commits wait for an ACK or a lock, or the binary log grows, does not count.
     package private(set) var diskSeconds: UInt64 = 0
@@ -52,6 +54,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// The transactions that were under way in all answers since ``ownedSince``.
     private var owned = GTIDSet()
     private var ownedSince = NIODeadline.uptimeNanoseconds(0)
+    private var awaitingSince: NIODeadline?
     private var lockedSince: NIODeadline?
     /// The sessions that were in a commit in all answers since ``slowSince``, and what the server had committed then.
     private var slowCommits: Set<UInt64> = []
@@ -125,6 +128,8 @@ package struct ServerProgress: Hashable, Sendable {
         owned = hasAdvanced || log.index != logIndex ? GTIDSet() : owned.intersection(committing)
         if owned.isEmpty { (owned, ownedSince, logIndex) = (committing, now, log.index) }
         commitSeconds = seconds(since: ownedSince)
+        awaitingSince = facts.isAwaitingACK && facts.executed == lastExecuted ? awaitingSince ?? now : nil
+        awaitingSeconds = awaitingSince.map(seconds) ?? 0
         slowCommits = hasAdvanced ? [] : slowCommits.intersection(facts.slowCommits)
         if slowCommits.isEmpty {
             (slowCommits, slowSince, executed, binlogBytes) = (facts.slowCommits, now, facts.executed, facts.binlogBytes)

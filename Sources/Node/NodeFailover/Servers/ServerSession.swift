@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import MySQLClient
 import MySQLWire
 import NodeBase
@@ -60,7 +61,8 @@ struct ServerSession {
 
     /// Takes the ``TaskLock``. A session that holds it is ended.
     ///
-    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false.
+    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false, or a bypass has marked the server since
+    ///   the decision.
     func takeLock() throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
@@ -68,11 +70,18 @@ struct ServerSession {
             let holder = try run(TaskLock.take(within: seconds)).text(row: 0, column: 0)
             // The holder was there before this confirmation, so it does not belong to a later leader.
             try target.confirm()
-            if holder == "0" { return }
+            if holder == "0" { break }
             guard .now < end else { throw ServerTaskError(reason: "the session \(holder ?? "") of an earlier task has not ended yet") }
             if let holder { kill(holder) }
             seconds = 1
         }
+        guard let expected = target.bypassID, try bypassMark()?.record.id ?? 0 != expected else { return }
+        releaseLock()
+        throw ServerTaskError(reason: "a bypass has begun in the meantime", isOutdated: true)
+    }
+
+    func bypassMark() throws(ServerTaskError) -> BypassMark? {
+        do { return try session.read(BypassMark.read) } catch { throw ServerTaskError(error) }
     }
 
     /// Runs `body` in a session that holds the ``TaskLock``.
@@ -141,6 +150,10 @@ struct ServerSession {
         try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = ON, GLOBAL read_only = OFF")
     }
 
+    func openWithoutWaiting() throws(ServerTaskError) {
+        try run("SET GLOBAL \(try semiSyncNames()(Requirement.semiSyncSwitch)) = OFF, GLOBAL read_only = OFF")
+    }
+
     /// If this fails, MySQL may have set `read_only` already. A primary is opened again when the change is given up.
     func makeReadOnly() throws(ServerTaskError) {
         try run("SET SESSION lock_wait_timeout = 3")
@@ -153,7 +166,9 @@ struct ServerSession {
         let name = try semiSyncNames()
         // It may have restarted since its last answer. With the switch on, it would look as if a person had made it read-only, and stay closed.
         let isReadOnly = try run("SELECT @@GLOBAL.read_only").text(row: 0, column: 0) == "1"
-        try run("SET \(Self.waiting(name))" + (isReadOnly ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
+        let source = isReadOnly ? try run(ObservedServer.savedSwitch(name(Requirement.semiSyncSwitch))) : nil
+        let hasRestarted = source?.text(row: 0, column: 0) == "1"
+        try run("SET \(Self.waiting(name))" + (hasRestarted ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
     }
 
     func restorePrimary() throws(ServerTaskError) {

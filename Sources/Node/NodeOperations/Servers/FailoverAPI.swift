@@ -43,7 +43,17 @@ struct FailoverAPI: FailoverBackend {
             return FailoverAnswer(epoch: epoch)
         }
         let isForced = request.force == true
-        if primary.step == .open, primary.server == request.to { return FailoverAnswer(epoch: primary.epoch - 1) }
+        if primary.step == .open, primary.server == request.to {
+            // The bypass of a former primary keeps this one from being opened.
+            let others = failover.view().bypasses.filter {
+                $0.primaryUUID != committed.snapshot.state.settings.failover.openPrimary?.serverUUID
+            }
+            if !others.isEmpty {
+                guard isForced else { throw .bypassRunning }
+                try await commitStep(overruling: others) { $0.failover.primary == primary }
+            }
+            return FailoverAnswer(epoch: primary.epoch - 1)
+        }
         if primary.step == .leaving, !isForced, request.to ?? primary.target == primary.target {
             return FailoverAnswer(epoch: primary.epoch)
         }
@@ -51,8 +61,9 @@ struct FailoverAPI: FailoverBackend {
         try overview.check(request)
         let target = request.to ?? ""
         let adopts = overview.decision.wouldAdopt(target)
+        let overruled = isForced ? overview.view.bypasses : []
         guard primary.step == .open || primary.step == .leaving else {
-            try await proposer.commitStep(of: failover) { settings in
+            try await commitStep(overruling: overruled) { settings in
                 guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
                 return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
             }
@@ -61,12 +72,31 @@ struct FailoverAPI: FailoverBackend {
         }
         let closing = FailoverDecision.Change.close(
             adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk, answeredAt: overview.view.answeredAt)
-        try await proposer.commitStep(of: failover) { settings in
+        try await commitStep(overruling: overruled) { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }
             return isForced ? closing.apply(to: &settings, epoch: primary.epoch, at: now) : settings.leavePrimary(to: target, at: now)
         }
         return FailoverAnswer(epoch: primary.epoch)
+    }
+
+    /// Writes a step. With it, a person gives up the commits that did not wait in these bypasses. Otherwise no other server would be opened.
+    private func commitStep(overruling bypasses: [BypassRecord], _ change: @escaping @Sendable (inout ClusterSettings) -> Bool)
+        async throws(AdminError)
+    {
+        let ended = bypasses.map { $0.at(.ended) }
+        try await proposer.commitStep(of: failover) { settings in
+            settings.note(bypasses: ended)
+            if let last = ended.last {
+                let name = settings.failover.servers.first { $0.serverUUID == last.primaryUUID }?.name ?? last.primaryUUID
+                let gtids = "\(last.primaryUUID):\(last.firstNumber) and later ones"
+                settings.note(
+                    HistoryEvent(
+                        .bypass, "the bypass of \(name) is overruled, and \(gtids) may be lost; it ran \(last.summary)", subject: name))
+            }
+            return change(&settings)
+        }
+        failover.remember(ended)
     }
 
     func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer {

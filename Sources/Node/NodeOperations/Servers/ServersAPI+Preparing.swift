@@ -43,6 +43,9 @@ extension ServersAPI: HandoverBackend {
             clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
             clusterUUID: "\(committed.snapshot.state.serverUUID)")
         var answer = HandoverAnswer(inventory)
+        answer.readers = inventory.readers.besides(committed.snapshot.state).map {
+            ReaderAnswer(serverUUID: $0.serverUUID.isEmpty ? nil : $0.serverUUID, warning: "\($0.risk(at: name)). \($0.advice)")
+        }
         answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
         answer.warnings = takeover.warnings.map { "\(name): \($0)" }
         answer.warningCodes = takeover.warnings.map { _ in HandoverAnswer.WarningCode.serverSettings.rawValue }

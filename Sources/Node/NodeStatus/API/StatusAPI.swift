@@ -39,15 +39,16 @@ package struct StatusAPI: StatusBackend {
         answer.maintenance = state.settings.failover.maintenanceStatuses(at: UnixTime.now.seconds)
         let failover = state.settings.failover
         let suspension = failover.isAutomatic ? failover.maintenanceOfPrimary(at: UnixTime.now.seconds) : nil
-        let warnings = [
-            view.zoneWarning(serverZones: failover.servers.map(\.zone)),
-            suspension.map { "a primary that fails now is not replaced, because \($0.subject) is in maintenance" },
-            state.settings.upstream.acknowledging == .off
-                ? "the cluster only listens: commits do not wait for it. kingbus-ctl servers add, or upstream acknowledge on, ends that"
-                : nil,
-            failover.primary == nil ? nil : state.settings.retentionWarning,
-        ]
-        .compactMap(\.self)
+        let warnings =
+            [
+                view.pairWarning, view.zoneWarning(serverZones: failover.servers.map(\.zone)),
+                suspension.map { "a primary that fails now is not replaced, because \($0.subject) is in maintenance" },
+                state.settings.upstream.acknowledging == .off
+                    ? "the cluster only listens: commits do not wait for it. kingbus-ctl servers add, or upstream acknowledge on, ends that"
+                    : nil,
+                failover.primary == nil ? nil : state.settings.retentionWarning,
+            ]
+            .compactMap(\.self) + observer.serverOverview(view).readerWarnings
         answer.warnings = warnings.isEmpty ? nil : warnings
         answer.clusterName = state.settings.name.isEmpty ? nil : state.settings.name
         answer.goneReplicas = sampler.goneReplicas(view, state)

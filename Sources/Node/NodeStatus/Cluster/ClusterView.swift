@@ -120,7 +120,9 @@ package struct ClusterView: Sendable {
 
     // MARK: - Alerts
 
-    package var alerts: [AlertAnswer] { leaderAlerts + membership.members.flatMap(alerts(of:)) + linkAlerts + refusalAlerts + secretAlerts }
+    package var alerts: [AlertAnswer] {
+        leaderAlerts + membership.members.flatMap(alerts(of:)) + linkAlerts + standbyAlerts + refusalAlerts + secretAlerts
+    }
 
     private var leaderAlerts: [AlertAnswer] {
         guard leader == nil else { return [] }
@@ -179,6 +181,26 @@ package struct ClusterView: Sendable {
                     hint: "Check that \(other.name) can connect to \(member.peerAddress), and read the logs of both.")
             }
         }
+    }
+
+    /// Voters that would have to log in before they could acknowledge a commit.
+    private var standbyAlerts: [AlertAnswer] {
+        guard upstream.state == .running, upstream.semiSync else { return [] }
+        return membership.members.filter { $0.role == .voter && isReachable($0) }.compactMap { member in
+            report(of: member)?.standbyProblem.map {
+                AlertAnswer(
+                    code: .noStandby, subject: member.name,
+                    message:
+                        "\(member.name) has no standby connection to the primary: \($0); if it becomes the leader and cannot log in, all commits wait",
+                    hint: "Restart no other node until this ends. If it stays, check the account of Kingbus and its limits there.")
+            }
+        }
+    }
+
+    /// A sentence if the cluster needs both of its voters; otherwise nil.
+    var pairWarning: String? {
+        guard membership.members.count(where: { $0.role != .learner }) == 2 else { return nil }
+        return "the cluster has two voters, so the loss of either one stops it, and all commits that wait for it; add a third"
     }
 
     private var refusalAlerts: [AlertAnswer] {

@@ -45,6 +45,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var refused: [RefusedReader]?
     /// Whether the node is connected to a semi-synchronous primary, and could pull from it at once if it led.
     var canPull: Bool?
+    /// See ``Upstream/Status/standbyProblem``. Releases before 0.7.0 do not report it.
+    var standbyProblem: String?
     /// What the node knows about the registered MySQL servers. Releases before 0.4.0 do not report it.
     var failover: FailoverReport?
     /// How long the disk has not finished a write.

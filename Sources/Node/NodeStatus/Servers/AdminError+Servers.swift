@@ -7,6 +7,10 @@ import NodeBase
 import NodeFailover
 
 extension AdminError {
+    package static let bypassRunning: AdminError = AdminError(
+        .conflict, code: .bypassRunning, message: "a bypass lets the primary commit without the cluster, so a change could lose commits",
+        hint: "End it first with kingbus-ctl bypass --end. If the primary is lost, --force gives up the commits that only it has.")
+
     package static let noServers = AdminError(
         .conflict, code: .noServers, message: "no MySQL server is registered",
         hint: "Register the primary first, and then its replicas: kingbus-ctl servers add NAME URL")

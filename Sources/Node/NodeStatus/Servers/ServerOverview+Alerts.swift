@@ -21,8 +21,8 @@ extension ServerOverview {
         guard let primary = settings.primary else { return readerAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
-        return [missingPrimary(primary)].compactMap(\.self) + ofServers + [missingSuccessor].compactMap(\.self) + readerAlerts
-            + hookAlerts
+        let successor = [pausedFailover ?? missingSuccessor].compactMap(\.self)
+        return [missingPrimary(primary), bypass].compactMap(\.self) + ofServers + successor + readerAlerts + directReplicas + hookAlerts
     }
 
     func alerts(about server: RegisteredServer) -> [ServerAlert] {
@@ -63,17 +63,20 @@ extension ServerOverview {
         guard view.maintenance(of: server.name) == nil else {
             return (alertsInMaintenance(about: server) + [isolated(server)]).compactMap(\.self)
         }
-        var alerts = [held(server), login(server), isolated(server)]
+        var alerts = [held(server), login(server), refusal(server), isolated(server)]
         guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
         alerts +=
-            isPrimary(server) ? [writes(server, facts), waiting(server, facts), stoppedEvents(server, facts)] : [writable(server, facts)]
+            isPrimary(server)
+            ? [writes(server, facts), waiting(server, facts), purged(server, facts), stoppedEvents(server, facts)]
+            : [writable(server, facts)]
         alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts), eventPrivileges(server, facts)]
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
         } else if !isPrimary(server), let alert = replication(server, facts) {
             // The change waits for the chosen server to catch up. Kingbus then ends its replication, which needs no alert.
-            if alert.code == .serverBehind || facts.channel?.applierError.isEmpty == false { alerts.append(alert) }
+            let isStopped = alert.code == .serverReplication && !view.required.isSubset(of: facts.executed)
+            if alert.code == .serverBehind || isStopped || facts.channel?.applierError.isEmpty == false { alerts.append(alert) }
         }
         return alerts.compactMap(\.self)
     }
@@ -109,13 +112,14 @@ extension ServerOverview {
         let leaders =
             isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") waits for \(waitsFor)"
         let reason = decision.reasonNotToReplace ?? leaders ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
+        let force = view.bypasses.isEmpty ? "" : " --force"
         let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
         return ServerAlert(
             code: .primaryGone,
             predicate: "does not answer, and is "
                 + (reason.map { "not replaced as the primary: \($0)" }
                     ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
-            hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover.")
+            hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover\(force).")
     }
 
     /// Why no server would be chosen without a person, as a clause.
@@ -169,22 +173,13 @@ extension ServerOverview {
                 code: .primaryClosed, predicate: "is the primary, and \(state)",
                 hint: Remedy(["SET GLOBAL \(variable) = OFF"]).hint(at: name), isReadOnlyPrimary: facts.isReadOnly)
         }
-        guard let reason = view.progress[name]?.reasonForWaiting else { return nil }
-        let hint =
-            view.progress[name]?.waitsForDisk == true
-            ? stuckHint
-            : cluster.leader == nil || cluster.upstream.state != .running
-                ? "Commits wait until a majority of the nodes runs, and the leader reads from it."
-                : facts.isLocked
-                    ? "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK."
-                    : "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
-        return ServerAlert(code: .primaryStuck, predicate: "is the primary, and its clients wait: \(reason)", hint: hint)
+        return stall(server, facts)
     }
 
     /// Why commits at the primary do not wait for the cluster.
     private func waiting(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Kingbus switches semi-synchronous replication on right after the server was registered.
-        guard server.name != added, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
+        guard server.name != added, view.bypasses.isEmpty, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
         return ServerAlert(
             code: .primarySemiSync,
             predicate:
@@ -268,8 +263,7 @@ extension ServerOverview {
                 "If this stays, check the account of Kingbus there, and read the server's error log."
                     + (isPrimary(server) ? " \(UpstreamFailure.accountCaution)" : "")
             }
-        let outlook = isPrimary(server) ? "; its commits stop when the nodes have used up their open connections" : ""
-        return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)\(outlook)", hint: hint)
+        return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)", hint: hint)
     }
 
     private static func fullHint(_ name: String) -> String {
@@ -394,6 +388,14 @@ extension ServerOverview {
             return ServerAlert(
                 code: .serverReplication, predicate: "replicates from \(channel.source), and not from the cluster",
                 hint: Self.attach(server))
+        }
+        if !channel.isReceiving, case let skipped = view.log.subtracting(view.required).subtracting(facts.executed), !skipped.isEmpty,
+            !channel.error.isEmpty
+        {
+            return ServerAlert(
+                code: .serverReplication, predicate: "lacks transactions that the cluster has skipped: \(skipped.brief)",
+                hint: Remedy(needsCopy: true).hint(at: name)
+                    + " If it has their rows, run on \(name): SET GLOBAL gtid_purged = '+\(skipped)'; START REPLICA.", needsCopy: true)
         }
         guard channel.isConnected, channel.isApplying else {
             let hint =

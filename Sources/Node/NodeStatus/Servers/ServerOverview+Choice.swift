@@ -15,11 +15,14 @@ extension ServerOverview {
     }
 
     /// The server that would be the next primary without a person's word.
-    var next: String? { settings.isAutomatic && settings.openPrimary != nil ? decision.automaticCandidates.first : successors.first }
+    var next: String? {
+        let best = settings.isAutomatic && settings.openPrimary != nil ? decision.automaticCandidates.first : successors.first
+        return best.flatMap { settings[$0] }.flatMap { decision.isReturning($0) ? nil : $0.name }
+    }
 
     /// Replaces ``choice(of:next:)`` if the best server is in a zone that an automatic failover may not enter; otherwise nil.
     func zoneChoice(of server: RegisteredServer) -> String? {
-        guard next != successors.first, successors.contains(server.name) else { return nil }
+        guard next != successors.first, !decision.isReturning(server), successors.contains(server.name) else { return nil }
         return decision.zoneToStayIn(server)
             ?? next.map { $0 == server.name ? "it is the best server in the zone \(server.zone)" : "\($0) comes first" }
     }

@@ -19,6 +19,12 @@ package struct ServerOverview: Sendable {
     var history = History()
     /// Whether Kingbus can give a server the nodes as its source.
     var hasServerLogin = false
+    /// The readers of each server, apart from the nodes and the registered servers.
+    var readers: [String: [DirectReader]] = [:]
+    /// The transaction of which the log has only a part.
+    var openRun: LogState.OpenRun?
+    /// False after `upstream stop`.
+    var isUpstreamStarted = true
 
     package var settings: FailoverSettings { view.settings }
     package var decision: FailoverDecision { FailoverDecision(view) }
@@ -102,6 +108,7 @@ package struct ServerOverview: Sendable {
                 .conflict, code: .changeInProgress, message: "the primary is being replaced already",
                 hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
         }
+        try checkBypass(request)
         if let rival = rival(of: request) {
             throw AdminError(
                 .conflict, code: .changeInProgress, message: "the primary is being replaced with \(rival) already",
@@ -136,6 +143,14 @@ package struct ServerOverview: Sendable {
             hint: wanted.isEmpty
                 ? "Add one with kingbus-ctl servers add."
                 : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The change goes on as before.")
+    }
+
+    private func checkBypass(_ request: FailoverRequest) throws(AdminError) {
+        guard !view.bypasses.isEmpty, request.force != true else { return }
+        if let old = settings.openPrimary.flatMap({ view.facts[$0.name] }), old.isSuperReadOnly, old.executed.isSubset(of: view.log) {
+            return
+        }
+        throw .bypassRunning
     }
 
     func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {

@@ -1,0 +1,48 @@
+import Bypass
+import Common
+import LogFormat
+import MySQLClient
+import NodeConsensus
+
+extension Failover {
+    /// Lets the primary commit without the cluster. It needs no leader, and prefers the connections that this node has open.
+    ///
+    /// - Parameter perform: gets the plan on a thread of its own, and takes its steps unless this is a dry run.
+    package func bypass(isForced: Bool, perform: @escaping @Sendable (BypassRun, BypassPlan) throws(BypassRefusal) -> Void)
+        async throws(BypassRefusal) -> BypassPlan
+    {
+        let state = consensus.committed.snapshot.state
+        let settings = state.settings.failover
+        let known = BypassPlan.Knowledge(
+            primaryUUID: settings.openPrimary?.serverUUID,
+            closedUUIDs: Set(settings.servers.filter { $0.standing != .member }.map(\.serverUUID)),
+            required: state.requiredOfServers)
+        let targets = settings.servers.map { bypassTarget($0, isNeeded: $0.priority > 0 || $0.serverUUID == known.primaryUUID) }
+        let result: Result<BypassPlan, BypassRefusal> = await withCheckedContinuation { continuation in
+            WorkerThread {
+                // The next request needs the connections, so the run must have ended before the answer.
+                func run() throws(BypassRefusal) -> BypassPlan {
+                    let run = BypassRun(targets)
+                    let plan = try run.plan(known: known, isForced: isForced)
+                    try perform(run, plan)
+                    return plan
+                }
+                continuation.resume(returning: Result(catching: run))
+            }.detach()
+        }
+        for server in settings.servers { watch.ask(server.name) }
+        return try result.get()
+    }
+
+    private func bypassTarget(_ server: RegisteredServer, isNeeded: Bool) -> BypassRun.Target {
+        let (target, reserve, isSilent) = (target(server), watch.reserve(at: server.name), watch.silent.contains(server.name))
+        return BypassRun.Target(
+            name: server.name, isCandidate: server.priority > 0, serverUUID: server.serverUUID,
+            connect: { () throws(ClientError) in
+                if let connection = reserve?.take() { return connection }
+                guard let target else { throw ClientError(.unsupported, at: server.address, "its password cannot be decrypted") }
+                guard !isSilent else { throw ClientError(.unreachable, at: server.address, "it does not answer") }
+                return try BypassRun.logIn(to: target.url, password: target.password, isNeeded: isNeeded)
+            }, release: { reserve?.takeBack($0) })
+    }
+}

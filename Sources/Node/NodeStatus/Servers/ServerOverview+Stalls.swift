@@ -1,0 +1,142 @@
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import NodeBase
+import NodeFailover
+
+/// Alerts about commits that wait, that will wait after the next step, or that a bypass lets go on.
+extension ServerOverview {
+    /// Why commits do not end at a primary that is open for writes.
+    func stall(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+        let progress = view.progress[server.name] ?? ServerProgress()
+        let lockOut = facts.waitingAccountChange.map { "; nobody can log in there, because a \($0) is among them" } ?? ""
+        func stuck(_ reason: String, _ hint: String) -> ServerAlert {
+            ServerAlert(code: .primaryStuck, predicate: "is the primary, and its clients wait: \(reason)\(lockOut)", hint: hint)
+        }
+        if !isUpstreamStarted, facts.waitsForACK {
+            return stuck(
+                (progress.reasonForWaiting.map { "\($0), and " } ?? "") + "the upstream is stopped", "Run kingbus-ctl upstream start.")
+        }
+        guard let reason = progress.reasonForWaiting else { return largeTransaction(progress) }
+        if progress.waitsForDisk { return stuck(reason, stuckHint) }
+        if facts.waitsForACK, let cause = reasonNotToStore {
+            return stuck("\(reason), and \(cause)", "The other alerts say how to correct that. \(AlertAnswer.bypassHint)")
+        }
+        if facts.isLocked {
+            return stuck(
+                reason, "If the lock stays, end the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK.")
+        }
+        let hint = "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
+        return stuck(reason, hint + (facts.isAwaitingACK ? " \(AlertAnswer.bypassHint)" : ""))
+    }
+
+    /// Why the cluster acknowledges nothing, as a clause; nil if it can.
+    private var reasonNotToStore: String? {
+        guard cluster.leader != nil else { return "the cluster has no leader" }
+        guard cluster.upstream.state == .running else { return "the leader does not read from it" }
+        return cluster.leaderReport?.alerts.contains { $0.has(.diskSpace) } == true ? "the nodes' disks are full" : nil
+    }
+
+    /// The primary works, so load balancers and the failover must not take it for stuck.
+    private func largeTransaction(_ progress: ServerProgress) -> ServerAlert? {
+        guard progress.awaitingSeconds >= ServerProgress.stuckSeconds else { return nil }
+        let cause =
+            openRun.map { run in
+                "the transaction \(run.gtid.map { "\($0)" } ?? "that is arriving"), of which \((run.lastOffset - run.offset) / 1_000_000) MB are stored"
+            } ?? "large transactions that the cluster is storing"
+        return ServerAlert(
+            code: .largeTransaction,
+            predicate: "is the primary, and for \(progress.awaitingSeconds) s all its commits have waited behind \(cause)",
+            hint: "They go on when that is stored. \(AlertAnswer.bypassHint)")
+    }
+
+    /// The primary refuses Kingbus's account. Monitoring must tell that from the same at a replica, so it has a code of its own.
+    func refusal(_ server: RegisteredServer) -> ServerAlert? {
+        guard isPrimary(server), server.name != added, let error = loginFailures[server.name], case .refused = error.code,
+            !error.isTransient
+        else { return nil }
+        return ServerAlert(
+            code: .primaryLogin,
+            predicate: "is the primary and refuses Kingbus, so its commits stop when the nodes have used up their open connections",
+            hint: "Restart no node until that is corrected.")
+    }
+
+    /// The primary has GTIDs without events, as after the import of a dump.
+    func purged(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+        guard server.name != added, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else { return nil }
+        return ServerAlert(
+            code: .primaryPurged,
+            predicate:
+                "is the primary, and has transactions that are not in its binary log, as after the import of a dump: \(missing.brief); "
+                + "no other server gets their rows",
+            hint: "Run kingbus-ctl upstream skip --gtid \(ShellText.word("\(missing)".filter { !$0.isWhitespace })). "
+                + "Each replica then needs a new copy of the data, unless the dump was imported there, too.")
+    }
+
+    /// The log of a follower may be behind the primary's own transactions.
+    private func missingEvents(_ facts: ObservedServer) -> GTIDSet {
+        let missing = facts.purged.subtracting(view.log)
+        return missing.subtracting(missing.committed(at: facts.serverUUID))
+    }
+
+    /// Automatic failover is on, and would not happen. The limit of changes and a maintenance have their own messages.
+    var pausedFailover: AlertAnswer? {
+        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view.facts[primary.name], primary.name != added,
+            view.bypasses.isEmpty, !isFailoverInMaintenance, settings.mayChangeAutomatically(at: view.now)
+        else { return nil }
+        var view = view
+        // Otherwise the reason is only that this node's log is some milliseconds behind.
+        if facts.weaknesses.isEmpty, missingEvents(facts).isEmpty { view.lossRisk = nil }
+        return FailoverDecision(view).reasonNotToReplace.map {
+            AlertAnswer(
+                code: .failoverPaused, subject: AlertSubject.cluster, message: "if \(primary.name) fails, it is not replaced: \($0)",
+                hint: "The other alerts say how to correct that.")
+        }
+    }
+
+    var bypass: AlertAnswer? {
+        guard let bypass = view.bypasses.last, let server = decision.server(of: bypass) else { return nil }
+        let now = view.facts[server.name]?.time ?? view.now
+        let end =
+            settings.maintenanceOfPrimary(at: view.now) != nil
+            ? "It can end only after the maintenance."
+            : bypass.step == .ending
+                ? "It ends when the cluster has caught up."
+                : "It ends when the cluster has kept up for a minute"
+                    + (bypass.until > now ? ", and not before \(UnixTime.text(bypass.until))" : "")
+                    + ". If it is to end sooner, run kingbus-ctl bypass --end."
+        return AlertAnswer(
+            code: .bypass, subject: server.name,
+            message:
+                "the commits of \(server.name) can be lost, and it is not replaced automatically: they bypass the cluster \(bypass.summary)",
+            hint: end)
+    }
+
+    // MARK: - Other readers of the servers
+
+    /// Each reader of a server, and whether it is a replica that a failover would leave with other rows.
+    private var directReaders: [(text: String, reader: DirectReader, isAtRisk: Bool)] {
+        let hasCandidates = settings.servers.contains { !isPrimary($0) && $0.priority > 0 && !$0.isLeaving }
+        return settings.servers.flatMap { server in
+            (readers[server.name] ?? []).map { reader in
+                (reader.risk(at: server.name), reader, isPrimary(server) && hasCandidates && !reader.serverUUID.isEmpty)
+            }
+        }
+    }
+
+    var directReplicas: [AlertAnswer] {
+        directReaders.filter(\.isAtRisk).map {
+            AlertAnswer(code: .directReplica, subject: $0.reader.serverUUID, message: $0.text, hint: $0.reader.advice)
+        }
+    }
+
+    var readerWarnings: [String] { directReaders.filter { !$0.isAtRisk }.map { "\($0.text). \($0.reader.advice)" } }
+}
+
+extension DirectReader {
+    /// What can happen to it, as a sentence without a full stop.
+    package func risk(at server: String) -> String {
+        "\(name) reads from \(server), and not from the nodes; it does not follow a failover, and can keep commits that are undone"
+    }
+}

@@ -1,0 +1,78 @@
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import NIOCore
+import Testing
+
+@testable import NodeFailover
+@testable import NodeStatus
+
+/// Commits that wait, or will wait after the next step, are an alert.
+@Suite struct StallAlertTests {
+    @Test func `commits that wait behind a large transaction are reported, and the primary does not count as stuck`() {
+        var overview = ServerSamples.overview(seen: { view in
+            (view.facts["db1"]!.isAwaitingACK, view.facts["db1"]!.owned) = (true, ServerSamples.set("db1:11"))
+            for second in 0...8 {
+                view.progress["db1", default: .init()].take(
+                    view.facts["db1"]!, log: LogMoment(required: view.required, index: UInt64(second)),
+                    at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
+            }
+        })
+        overview.openRun = LogState.OpenRun(index: 1, offset: 0, gtid: try! GTID(parsing: "\(ServerSamples.uuid("db1")):11"))
+        overview.openRun?.lastOffset = 48_000_000
+        #expect(overview.alerts.map(\.code) == ["large_transaction"])
+        #expect(overview.alerts.first?.message.hasSuffix("a1:11, of which 48 MB are stored") == true)
+        #expect(overview.view.progress["db1"]?.reasonForWaiting == nil)
+    }
+
+    @Test func `a node without a standby is reported while commits wait for the cluster`() {
+        var cluster = ServerSamples.overview().cluster
+        (cluster.own.standbyProblem, cluster.own.upstream.state, cluster.own.upstream.semiSync) = ("the account is locked", .running, false)
+        #expect(!cluster.alerts.contains { $0.has(.noStandby) })
+        cluster.own.upstream.semiSync = true
+        #expect(cluster.alerts.filter { $0.has(.noStandby) }.map(\.subject) == ["n1"])
+    }
+
+    @Test func `two voters are a warning`() {
+        var cluster = ServerSamples.overview().cluster
+        #expect(cluster.pairWarning == nil)
+        cluster.membership.members.removeLast()
+        #expect(cluster.pairWarning?.contains("the loss of either one") == true)
+    }
+
+    @Test func `a follower whose log is a moment behind does not report a paused failover`() {
+        let overview = ServerSamples.overview({ $0.failover.isAutomatic = true }, seen: { $0.lossRisk = "it has committed more" })
+        #expect(overview.alerts.isEmpty)
+    }
+
+    @Test func `a chosen server whose replication has stopped without an error is reported`() {
+        let overview = ServerSamples.overview(
+            { _ = $0.closePrimary(of: 1, because: .request, at: 1) && $0.choosePrimary("db2", of: 2, at: 1) },
+            seen: { ($0.facts["db2"]!.executed, $0.facts["db2"]!.channels[0].isApplying) = (ServerSamples.set("db1:1-9"), false) })
+        #expect(overview.alerts.contains { $0.has(.serverReplication) && $0.subject == "db2" })
+    }
+
+    @Test func `a former primary on its way back would not be next`() {
+        #expect(ServerSamples.overview(ServerSamples.replace, seen: ServerSamples.replaced).next == "db3")
+    }
+
+    @Test func `the history says why a change was given up, and who has read what is undone`() {
+        var view = ServerSamples.overview().view
+        (view.isOwnStep, view.leavingWait) = (true, "db2 to have everything")
+        view.formerReaders["db1"] = [DirectReader(serverID: 7, serverUUID: ServerSamples.uuid("db7"))]
+        let decision = FailoverDecision(view)
+        #expect(decision.event(for: .keep)?.message.hasSuffix("it has waited too long for db2 to have everything") == true)
+        #expect(
+            decision.event(for: .standing(.undoing, of: "db1"))?.message.hasPrefix("the replica with the server_id 7 read from db1") == true
+        )
+    }
+
+    @Test func `a replica that lacks skipped transactions is not told to start its replication`() {
+        let overview = ServerSamples.overview(seen: { view in
+            view.log.formUnion(ServerSamples.set("db3:1-50"))
+            (view.facts["db2"]!.channels[0].isReceiving, view.facts["db2"]!.channels[0].receiverError) = (false, "purged")
+        })
+        #expect(overview.alerts.first { $0.subject == "db2" }?.hint.contains("SET GLOBAL gtid_purged = '+") == true)
+    }
+}

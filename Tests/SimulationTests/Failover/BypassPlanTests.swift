@@ -1,0 +1,114 @@
+import Bypass
+import Common
+import LogFormat
+import MySQLClient
+import Testing
+
+/// At which server a bypass is allowed.
+@Suite struct BypassPlanTests {
+    private static func uuid(_ number: Int) -> String { "00000000-0000-0000-0000-00000000000\(number)" }
+
+    /// db1 accepts writes, and db2 replicates. Both have ten transactions of db1.
+    private func plan(
+        known: BypassPlan.Knowledge = .init(), isForced: Bool = false, isSecondCandidate: Bool = true,
+        _ change: (inout ObservedServer?, inout ObservedServer?) -> Void = { _, _ in }
+    ) -> String {
+        var channel = ReplicationChannel()
+        channel.isApplying = true
+        var (first, second): (ObservedServer?, ObservedServer?) = (ObservedServer(), ObservedServer())
+        let executed = try! GTIDSet(parsing: "\(Self.uuid(1)):1-10")
+        (first!.serverUUID, first!.executed) = (Self.uuid(1), executed)
+        (second!.serverUUID, second!.executed, second!.isReadOnly, second!.channels) = (Self.uuid(2), executed, true, [channel])
+        change(&first, &second)
+        let servers = [("db1", true, first), ("db2", isSecondCandidate, second)].map { name, isCandidate, facts in
+            BypassPlan.Server(
+                name: name, isCandidate: isCandidate, facts: facts.map { .success($0) } ?? .failure(ClientError(.silent, at: name, "no")))
+        }
+        do {
+            let plan = try BypassPlan(servers, known: known, isForced: isForced)
+            return (plan.changes + plan.warnings).joined(separator: "\n")
+        } catch { return "refused: \(error.message). \(error.hint)" }
+    }
+
+    @Test func `the replicas are marked before the primary, which is opened if it has restarted`() {
+        #expect(plan().hasPrefix("db2: mark it, so that no failover opens it\ndb1: mark it, and let its commits go on"))
+        let restarted = plan { first, _ in first!.isReadOnly = true }
+        #expect(restarted.contains("db1: open it for writes") && restarted.contains("without sync_binlog = 1"))
+    }
+
+    @Test func `a candidate that cannot be asked needs force, and another server does not`() {
+        #expect(plan { _, second in second = nil }.hasPrefix("refused: db2 can become the primary, and cannot be asked"))
+        #expect(plan(isForced: true) { _, second in second = nil }.hasPrefix("db1: mark it"))
+        #expect(plan(isSecondCandidate: false) { _, second in second = nil }.hasPrefix("db1: mark it"))
+    }
+
+    @Test func `a server for reports and a held one are marked, and prevent nothing`() {
+        let reports = plan(isSecondCandidate: false) { first, second in
+            (first!.isReadOnly, second!.isReadOnly, second!.channels) = (true, false, [])
+        }
+        let held = plan(known: .init(closedUUIDs: [Self.uuid(2)])) { first, second in
+            (first!.isReadOnly, second!.channels, second!.executed) = (true, [], try! GTIDSet(parsing: "\(Self.uuid(2)):1"))
+        }
+        for plan in [reports, held] { #expect(plan.hasPrefix("db2: mark it, so that no failover opens it\ndb1: mark it, and let")) }
+    }
+
+    @Test(arguments: [false, true]) func `a replica that has only flushed needs force`(isForced: Bool) {
+        let found = plan(isForced: isForced) { _, second in second!.executed.formUnion(try! GTIDSet(parsing: "\(Self.uuid(2)):1")) }
+        #expect(isForced ? found.hasPrefix("db2: mark it") : found.hasSuffix("add --force."))
+    }
+
+    @Test func `a second bypass keeps the beginning, the reason and the later end of the first`() throws {
+        var (facts, first) = (ObservedServer(), BypassRecord(id: 1, primaryUUID: Self.uuid(1)))
+        (first.firstNumber, first.until, first.reason) = (7, 9000, "disks")
+        (facts.serverUUID, facts.time, facts.bypass) = (Self.uuid(1), 100, BypassMark(first))
+        let plan = try BypassPlan([.init(name: "db1", isCandidate: true, facts: .success(facts))], known: .init(), isForced: false)
+        #expect(plan.record(id: 1, at: facts, seconds: 60) == first && plan.warnings.last?.hasPrefix("a bypass runs already") == true)
+    }
+
+    @Test func `a stopped replica is not opened in place of a primary that does not answer`() {
+        let found = plan(known: .init(primaryUUID: Self.uuid(1)), isForced: true) { first, second in (first, second!.channels) = (nil, []) }
+        #expect(found.hasPrefix("refused: the primary cannot be asked"))
+    }
+
+    @Test func `force does not override a sign that the primary was replaced`() {
+        let own = try! GTIDSet(parsing: "\(Self.uuid(2)):1")
+        let refusals = [
+            plan(isForced: true) { _, second in (second!.isReadOnly, second!.channels) = (false, []) }: "db1 and db2 accept writes",
+            plan(isForced: true) { _, second in second!.isReadOnly = false }: "db2 accepts writes, although it replicates",
+            plan(isForced: true) { _, second in (second!.executed, second!.channels) = (own, []) }:
+                "db2 has transactions that db1 does not have",
+            plan(isForced: true) { first, _ in first!.isOffline = true }: "db1 is in offline mode",
+            plan(known: .init(closedUUIDs: [Self.uuid(1)]), isForced: true): "a node knows that db1 is not the primary",
+            plan(known: .init(required: own), isForced: true): "db1 lacks transactions that the nodes have",
+            plan(isForced: true) { first, second in (first!.isReadOnly, second!.channels) = (true, []) }: "the primary is not clear",
+        ]
+        for (found, reason) in refusals { #expect(found.hasPrefix("refused: \(reason)")) }
+    }
+
+    @Test func `a primary that lets nobody in is reported with what a person can still do`() {
+        #expect(
+            plan { first, _ in first = nil }.contains(
+                "If you have an open session, run in it: SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
+    }
+
+    @Test func `a mark keeps the rest of its variable, and no reason can end its comment`() throws {
+        var record = BypassRecord(id: 0xabc, primaryUUID: Self.uuid(1))
+        (record.reason, record.author, record.until) = ("it's */ DROP", "ann@pc7", 99)
+        let text = BypassMark(record).text
+        #expect(text.ranges(of: "*/").count == 1)
+        let mark = try #require(BypassMark(parsing: "SET @a = 'b', @c = 1" + text))
+        #expect(mark.record == record && mark.removal.last == "SET GLOBAL init_replica = 'SET @a = ''b'', @c = 1'")
+        #expect(BypassMark(parsing: "/* kingbus_bypass id=x */") == nil)
+    }
+
+    @Test func `the log keeps running bypasses and the newest ended ones, and a step never goes back`() throws {
+        var settings = ClusterSettings(segmentSize: 1 << 20)
+        let records = (1...30).map { BypassRecord(id: $0, primaryUUID: Self.uuid(1)).at($0 == 1 ? .running : .ended) }
+        settings.note(bypasses: records)
+        #expect(settings.failover.bypasses.isEmpty)
+        settings.featureLevel = .seven
+        settings.note(bypasses: records + [records[29].at(.running)])
+        #expect(settings.failover.bypasses == [records[0]] + records.suffix(15))
+        #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
+    }
+}
