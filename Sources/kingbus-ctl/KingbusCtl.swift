@@ -25,7 +25,8 @@ struct KingbusCtl: AsyncParsableCommand {
             """,
         version: kingbusVersion,
         subcommands: [
-            InitCommand.self, ApplyCommand.self, StatusCommand.self, FailoverCommand.self, ServersCommand.self, RestoreCommand.self,
+            InitCommand.self, ApplyCommand.self, StatusCommand.self, FailoverCommand.self, BypassCommand.self, ServersCommand.self,
+            RestoreCommand.self,
             LeaveCommand.self,
         ],
         groupedSubcommands: [

@@ -140,9 +140,11 @@ import Testing
         #expect(unnamed.endpoints == [AdminClient.defaultEndpoint] && unnamed.explained(silence).hint?.contains("-c shop") == true)
         let deadServer = ToolError(.unreachable, "db1 does not answer")
         #expect(unnamed.explained(deadServer) == deadServer)
-        for options in [["-c", "shop"], ["--admin", "http://other:1"]] {
-            #expect(try ClusterAccess(try ConnectionOptions.parse(options), environment: environment).explained(silence) == silence)
+        func explained(_ options: String...) throws -> ToolError {
+            try ClusterAccess(try ConnectionOptions.parse(options), environment: environment).explained(silence)
         }
+        #expect(try explained("--admin", "http://other:1") == silence)
+        #expect(try explained("-c", "shop").hint?.hasSuffix("kingbus-ctl -c shop bypass lets them go on") == true)
     }
 
     @Test func `the password of repl in the cluster's file is found by the name, and is only for its nodes`() throws {

@@ -93,6 +93,13 @@ import Testing
         #expect(try server.current.count == server.sizes[2])
     }
 
+    @Test func `nothing is cut at a server with the mark of a bypass`() async throws {
+        let server = try Server()
+        _ = try server.folder.write(Array(#"{"init_replica": {"Value": "/* kingbus_bypass id=1 */"}}"#.utf8), "mysqld-auto.cnf")
+        #expect(try await Self.trim(server, log: "1-6").reason?.contains("the mark of a bypass") == true)
+        #expect(try server.current == server.binlog)
+    }
+
     @Test func `nothing is cut if a client has committed again after one of the transactions`() async throws {
         let server = try Server(threadID: 40)
         let result = try await Self.trim(server, log: "1-6")

@@ -79,7 +79,7 @@ extension ClusterAccess {
                 hint: "kingbus-ctl apply FILE makes it known" + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
         }
         passwordFile = file[.passwordFile]
-        if admin ?? file[.admin] == nil { knownNames = KnownClusters(environment).names }
+        if admin ?? file[.admin] == nil { (knownNames, isDefault) = (KnownClusters(environment).names, true) }
         endpoints = try AdminClient.endpoints(parsing: admin ?? file[.admin] ?? AdminClient.defaultEndpoint)
         // The file's token is only for the nodes that the file names. Another cluster must not get it.
         let named = try file[.admin].map { (text) throws(ToolError) in try AdminClient.endpoints(parsing: text) } ?? []

@@ -32,10 +32,20 @@ struct KnownClusters {
         }
     }
 
+    /// Where the file that describes a cluster may be: at the end of the link that ``add(_:_:file:)`` makes, or beside the other files of `init`.
+    func files(describing name: String, _ cluster: ClusterAccess) -> [String] {
+        let link = folder.flatMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "\($0)/\(name).link") }
+        let beside = [cluster.passwordFile, cluster.tokenFile].compactMap { path in
+            path.flatMap { path in path.lastIndex(of: "/").map { "\(path[...$0])\(name).yaml" } }
+        }
+        return [link].compactMap(\.self) + beside
+    }
+
     /// Makes a cluster known. The file of another cluster with this name stays.
     ///
+    /// - Parameter file: the one that describes the cluster.
     /// - Returns: a warning if `-c` does not lead to this cluster afterwards.
-    func add(_ name: String, _ cluster: ClusterAccess) -> String? {
+    func add(_ name: String, _ cluster: ClusterAccess, file: String? = nil) -> String? {
         guard let folder else { return nil }
         let path = "\(folder)/\(name).yaml"
         let present = try? ConfigurationFile(reading: path, home: nil)[.admin].map(AdminClient.endpoints(parsing:))
@@ -51,9 +61,15 @@ struct KnownClusters {
         do throws(ToolError) {
             // A path with a line end cannot be written.
             _ = try ConfigurationFile(parsing: text, path: path, home: nil)
-            guard try TextFile.read(path) != text else { return nil }
-            try TextFile.makeFolder(folder, mode: 0o700)
-            try TextFile.write(text, to: path, mode: 0o600)
+            if try TextFile.read(path) != text {
+                try TextFile.makeFolder(folder, mode: 0o700)
+                try TextFile.write(text, to: path, mode: 0o600)
+            }
+            // It is not a key of the file, because older releases refuse keys that they do not know.
+            if let file, case let link = "\(folder)/\(name).link" {
+                unlink(link)
+                symlink(TextFile.absolute(file), link)
+            }
             return nil
         } catch { return "-c \(name) will not work: \(error)" }
     }

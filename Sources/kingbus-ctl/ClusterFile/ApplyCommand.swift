@@ -46,18 +46,11 @@ struct ApplyCommand: CtlCommand {
     func run() async throws {
         try await exitAfter { () async throws(ToolError) in
             let cluster = try ClusterFile(reading: file)
-            guard connection.cluster ?? cluster.name == cluster.name else {
-                throw ToolError(.usage, "\(file) describes \(cluster.name), and not \(connection.cluster ?? "")")
-            }
-            var access = cluster.access
-            if let admin = connection.admin { access.endpoints = try AdminClient.endpoints(parsing: admin) }
-            access.tokenFile =
-                connection.tokenFile ?? access.tokenFile ?? Environment()["KINGBUS_TOKEN_FILE"].flatMap { $0.isEmpty ? nil : $0 }
-            access.authority = connection.tlsCa ?? access.authority ?? Environment()["KINGBUS_CA"].flatMap { $0.isEmpty ? nil : $0 }
+            let access = try cluster.access(with: connection)
             let outcome = try await access.connect(logLevel: connection.logLevel) { client async throws(ToolError) in
                 try await run(client)
             }
-            if !confirmation.dryRun, let warning = KnownClusters().add(cluster.name, access) { warn(warning) }
+            if !confirmation.dryRun, let warning = KnownClusters().add(cluster.name, access, file: file) { warn(warning) }
             return outcome
         }
     }

@@ -75,6 +75,9 @@ struct MembersCommand: AsyncParsableCommand {
                 try answer.decoded().role(of: name) == .learner
                     ? "member \(name) added; it votes once its log is complete (see kingbus-ctl members list)\n" : "\(name) is a member\n"
             }
+            if (try? answer.decoded())?.members.count == 2 {
+                warn("with two voters, the loss of either one stops the cluster, and all commits that wait for it; add a third")
+            }
             return .success
         }
     }
@@ -131,6 +134,9 @@ struct MembersCommand: AsyncParsableCommand {
             let hasReplicas = status.replicas.contains { $0.node == name }
             var change = "Removes the \(member.role) \(name) from the cluster of \(members.count)"
             if !member.reachable { change += "; it is not reachable now" }
+            if member.role != .learner, members.count(where: { $0.role != .learner }) == 3 {
+                change += "; with two voters, the loss of either one stops the cluster, and all commits that wait for it"
+            }
             if hasReplicas { change += "; its replicas must connect to another node" }
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             let answer = try await remove(client)

@@ -39,6 +39,9 @@ struct BinlogTrim {
         defer { withExtendedLifetime(stopped) {} }
         let binlog = try CrashedBinlog(try stopped.lastBinlog(index: index))
         guard binlog.head.isInUse else { return Result(reason: "the server was shut down in good order") }
+        guard try !stopped.hasBypassMark else {
+            return Result(reason: "it has the mark of a bypass, so its last commits may have been reported", needsAttention: true)
+        }
         guard let earlier = binlog.head.earlier else {
             return Result(reason: "\(binlog.path) does not list the transactions of earlier files", needsAttention: true)
         }

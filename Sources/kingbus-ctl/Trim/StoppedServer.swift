@@ -3,6 +3,7 @@ import BinlogReader
 import Common
 import FoundationEssentials
 import Glibc
+import MySQLClient
 
 /// The data directory of a MySQL server that does not run. As long as this object exists, the server cannot start.
 final class StoppedServer {
@@ -57,6 +58,14 @@ final class StoppedServer {
         let count = try input.fill(atLeast: wanted)
         let bytes = input.bytes(min(count, wanted))
         return bytes.string
+    }
+
+    /// Whether its saved settings have the mark of a bypass. The nodes may never have seen it.
+    var hasBypassMark: Bool {
+        get throws(ToolError) {
+            let path = "\(directory)/mysqld-auto.cnf"
+            return access(path, F_OK) == 0 ? try Self.text(path).contains(BypassMark.word) : false
+        }
     }
 
     // MARK: - The binary log

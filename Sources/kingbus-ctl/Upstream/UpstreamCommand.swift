@@ -169,7 +169,10 @@ struct UpstreamCommand: AsyncParsableCommand {
         @OptionGroup var confirmation: Confirmation
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let change = "Stops reading from the upstream; replicas get no new transactions"
+            let isAwaited = try await client.call(API.status).upstream.semiSync
+            let change =
+                "Stops reading from the upstream; replicas get no new transactions"
+                + (isAwaited ? ", and all commits at the primary wait" : "")
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             try print(try await client.request(API.stopUpstream)) { "upstream stopped\n" }
             return .success

@@ -177,6 +177,8 @@ struct ApplyPlan {
             let primary = plans.remove(at: try Self.indexOfPrimary(plans.map { ($0.join.addition.name, $0.plan) }))
             plans.insert((primary.join, try await primary.join.plan()), at: 0)
         }
+        let listed = plans.compactMap(\.plan.serverUUID)
+        warnings += plans.flatMap { $0.plan.readers ?? [] }.filter { !listed.contains($0.serverUUID ?? "") }.map(\.warning)
         for (join, plan) in plans {
             let name = join.addition.name
             let changes = plan.changes + (present.servers.first { $0.name == name }?.differences(to: join.addition) ?? [])

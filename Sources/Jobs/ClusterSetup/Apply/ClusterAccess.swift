@@ -12,6 +12,8 @@ package struct ClusterAccess: Hashable {
     package var authority: String?
     /// Whether the configuration file has a token that is not sent, because the file names other nodes.
     package var isTokenWithheld: Bool = false
+    /// Whether nothing has named any nodes, so that ``endpoints`` is the default.
+    package var isDefault: Bool = false
     /// The name that the cluster must have; nil for any.
     package var name: String?
     /// A file with the password of Kingbus's user at the MySQL servers.
@@ -36,6 +38,8 @@ package struct ClusterAccess: Hashable {
         } else if error.hint == AdminClient.noAnswer([]).hint, let first = knownNames.first {
             let others = knownNames.count > 1 ? "; known are \(Wording.list(knownNames))" : ""
             error.hint = "name the cluster, as in kingbus-ctl -c \(first)\(others)"
+        } else if let hint = error.hint, hint == AdminClient.noAnswer([]).hint, let name {
+            error.hint = "\(hint); if commits wait meanwhile, kingbus-ctl -c \(name) bypass lets them go on"
         }
         return error
     }

@@ -62,6 +62,19 @@ package struct ClusterFile {
         access.replicaPasswordFile = users?.first { $0.name == ClusterAccess.replicaUser }?.passwordFile
     }
 
+    /// The servers with Kingbus's login, for a command that cannot ask a node.
+    ///
+    /// - Parameter passwordFile: replaces those of the file.
+    package func logins(passwordFile: String?) -> [BypassJob.Login] {
+        (servers ?? []).compactMap { addition, file in
+            (try? MySQLURL(parsing: addition.url)).map {
+                BypassJob.Login(
+                    name: addition.name, url: $0, passwordFile: passwordFile ?? file ?? access.passwordFile,
+                    isCandidate: addition.priority?.value != 0)
+            }
+        }
+    }
+
     private mutating func read(_ root: YAMLNode) throws(Problem) {
         let keys = [
             "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "password-file", "servers",

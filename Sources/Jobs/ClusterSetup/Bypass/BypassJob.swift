@@ -1,0 +1,104 @@
+import Bypass
+import ClusterAPI
+import Common
+import Job
+import LogFormat
+import MySQLWire
+
+/// `bypass`: lets the primary commit without the cluster.
+///
+/// It first asks the nodes to do that, because they have connections open. If none can, it logs in at the servers itself.
+package struct BypassJob: PlannedJob {
+    /// A server at which the command can log in itself.
+    package struct Login: Sendable {
+        var name: String
+        var url: MySQLURL
+        var passwordFile: String?
+        var isCandidate: Bool
+
+        package init(name: String, url: MySQLURL, passwordFile: String?, isCandidate: Bool = true) {
+            (self.name, self.url, self.passwordFile, self.isCandidate) = (name, url, passwordFile, isCandidate)
+        }
+
+        var address: String { "\(HostPort(host: url.host, port: url.port))" }
+    }
+
+    /// Where the command finds the servers.
+    package struct Servers: Sendable {
+        /// The arguments. If there are any, the nodes' connections are not used.
+        var named: [Login]
+        /// Those of the cluster's file; empty if it is not known.
+        var listed: [Login]
+        /// For the servers that only a node knows.
+        var passwordFile: String?
+
+        package init(named: [Login], listed: [Login], passwordFile: String?) {
+            (self.named, self.listed, self.passwordFile) = (named, listed, passwordFile)
+        }
+    }
+
+    /// The shortest maintenance for nodes that do not know a bypass, in seconds.
+    private static let maintenanceSeconds: UInt64 = 3600
+
+    private let client: AdminClient
+    private let request: BypassRequest
+    private let way: BypassWay
+
+    package init(_ request: BypassRequest, servers: Servers, _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
+        (self.client, self.request, way) = (client, request, try await BypassWay.find(request, servers, client, dialogue))
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        try dialogue.allows(way.plan.changes, warnings: way.plan.warnings)
+    }
+
+    package func perform(in dialogue: Dialogue) async throws(ToolError) {
+        let notes = [await guardAgainstOlderNodes()].compactMap(\.self)
+        var (answer, request) = (way.plan, request)
+        request.server = answer.server
+        do throws(ToolError) {
+            switch way.route {
+            case .node(let endpoint): answer = try await client.request(API.beginBypass, request, to: endpoint).decoded()
+            case .own(let run, let plan):
+                let (seconds, reason) = (request.duration?.seconds ?? 0, request.reason ?? "")
+                try await blocking { () throws(ToolError) in
+                    do throws(BypassRefusal) { try run.perform(plan, seconds: seconds, reason: reason, author: AdminClient.person) } catch {
+                        throw ToolError(error)
+                    }
+                }
+            }
+        } catch {
+            for note in notes { dialogue.warn(note) }
+            throw error
+        }
+        answer.warnings += notes
+        let least = request.duration.map { ", and at least for \(Wording.age($0.seconds))" } ?? ""
+        try dialogue.print(result: answer) {
+            "\(answer.server ?? "the primary") commits without the cluster, until the cluster has caught up and kept up for a minute\(least)\n"
+                + notes.map { "note: \($0)\n" }.joined()
+        }
+    }
+
+    /// A leader before 0.7.0 ignores the marks, and would let commits wait again. Maintenance keeps it from that, and from a failover.
+    ///
+    /// - Returns: what the person must know; nil if all nodes know a bypass.
+    private func guardAgainstOlderNodes() async -> String? {
+        let stopped = "nodes of a release before 0.7.0 ignore a bypass; if you have any, keep them stopped until they are upgraded"
+        guard let endpoint = way.witness,
+            let members = try? await client.request(API.members, from: endpoint, within: BypassWay.shortWait).decoded()
+        else { return stopped }
+        guard members.featureLevel ?? 1 < FeatureLevel.seven.rawValue else { return nil }
+        let seconds = max(request.duration?.seconds ?? 0, Self.maintenanceSeconds)
+        guard members.members.contains(where: { $0.role == .leader }),
+            (try? await client.request(API.beginMaintenance, MaintenanceRequest(server: nil, seconds: seconds, reason: "bypass"))) != nil
+        else { return stopped }
+        return
+            "some nodes are older than 0.7.0, so the cluster is in maintenance for \(Wording.age(seconds)); the bypass can end only after that"
+    }
+}
+
+extension ToolError {
+    init(_ refusal: BypassRefusal) {
+        self.init(.failure, refusal.message, hint: refusal.hint, apiCode: refusal.kind == .unsafe ? .bypassRefused : .serverUnreachable)
+    }
+}

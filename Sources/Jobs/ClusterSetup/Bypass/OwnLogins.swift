@@ -1,0 +1,88 @@
+import Bypass
+import ClusterAPI
+import Common
+import Job
+import MySQLClient
+import MySQLWire
+
+/// The servers of a bypass for which no node's connections are used. Each one that a node or the cluster's file knows must be asked.
+struct OwnLogins: Sendable {
+    let run: BypassRun
+    private(set) var warnings: [String] = []
+    /// Whether a password was found for any server.
+    private(set) var hasPasswords = false
+    private let known: BypassPlan.Knowledge
+    private let isForced: Bool
+
+    /// - Parameters:
+    ///   - answer: that of the node that knows the latest primary; nil if none answers.
+    ///   - log: the transactions of that node.
+    /// - Returns: nil if no server is known.
+    init?(_ servers: BypassJob.Servers, known answer: ServersAnswer?, log: GTIDSet, isForced: Bool, dialogue: Dialogue) throws(ToolError) {
+        let registered = answer?.servers ?? []
+        var all = registered.compactMap { server -> BypassJob.Login? in
+            guard let url = server.url.flatMap({ try? MySQLURL(parsing: $0) }) else { return nil }
+            let file = servers.listed.first { $0.name == server.name }?.passwordFile ?? servers.passwordFile
+            return BypassJob.Login(name: server.name, url: url, passwordFile: file, isCandidate: server.priority > 0)
+        }
+        if all.isEmpty { all = servers.listed }
+        guard !all.isEmpty || !servers.named.isEmpty else { return nil }
+        if all.isEmpty {
+            let reason =
+                "without a node and without the cluster's file, it is not known whether these are all servers that can become the primary"
+            guard isForced else { throw ToolError(BypassRefusal(.unsafe, reason, hint: "If they are, add --force.")) }
+            warnings.append(reason)
+        }
+        let named = servers.named.map { login in
+            var login = login
+            if let same = all.first(where: { $0.address == login.address }) {
+                (login.name, login.isCandidate) = (same.name, same.isCandidate)
+                if same.url.user == login.url.user, login.url.password == nil {
+                    login.passwordFile = login.passwordFile ?? same.passwordFile
+                }
+            }
+            return login
+        }
+        var targets: [BypassRun.Target] = []
+        var asked: [String: SecretBytes] = [:]
+        for login in named.isEmpty ? all : named {
+            let credentials: Credentials
+            do throws(ClientError) {
+                credentials = try Credentials(
+                    for: login.url, passwordFile: login.passwordFile, asks: !named.isEmpty && asked[login.url.user] == nil)
+            } catch { throw ToolError(server: error) }
+            if let warning = credentials.warning { dialogue.warn(warning) }
+            // A person types the password of a user once.
+            let password = credentials.password ?? asked[login.url.user]
+            (asked[login.url.user], hasPasswords) = (password ?? SecretBytes([]), hasPasswords || password != nil)
+            let isNeeded = login.isCandidate || login.name == answer?.primary.server
+            let uuid = registered.first { $0.name == login.name }?.serverUUID ?? ""
+            targets.append(
+                BypassRun.Target(
+                    name: login.name, isCandidate: login.isCandidate, serverUUID: uuid,
+                    connect: { () throws(ClientError) in
+                        try BypassRun.logIn(to: credentials.url, password: password, isNeeded: isNeeded)
+                    }))
+        }
+        for login in all where !named.isEmpty && !named.contains(where: { $0.name == login.name }) {
+            targets.append(
+                BypassRun.Target(
+                    name: login.name, isCandidate: login.isCandidate, serverUUID: "",
+                    connect: { () throws(ClientError) in
+                        throw ClientError(.unreachable, at: login.address, "no URL names its address \(login.address)")
+                    }))
+        }
+        run = BypassRun(targets)
+        // A person may have accepted the loss of other servers' transactions.
+        let primaryUUID = registered.first { $0.name == answer?.primary.server }?.serverUUID
+        known = BypassPlan.Knowledge(
+            primaryUUID: primaryUUID, closedUUIDs: Set(registered.filter { $0.standing != .member }.map(\.serverUUID)),
+            required: log.committed(at: primaryUUID ?? ""))
+        self.isForced = isForced
+    }
+
+    /// Blocks until all servers have answered, or their time is over.
+    func plan() throws(ToolError) -> BypassPlan {
+        do throws(BypassRefusal) { return try run.plan(known: known, isForced: isForced) } catch { throw ToolError(error) }
+    }
+}
