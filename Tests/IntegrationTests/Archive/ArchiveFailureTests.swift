@@ -119,6 +119,7 @@ extension IntegrationTests {
             try await cluster.startAll()
             try await archived.setArchive()
             try await cluster.control("consumers", "add", archived.account.name)
+            #expect(try await node.report().alerts.contains { $0.code == "disk_too_small" && $0.hint.contains("--retain-bytes") })
             for _ in 0..<10 {
                 try await archived.write(megabytes: 2)
                 try await archived.waitUntilArchived()

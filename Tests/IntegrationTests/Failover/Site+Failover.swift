@@ -73,6 +73,25 @@ extension Site {
         try await settleServers()
     }
 
+    /// Gives the cluster the name that ``clusterFile()`` has.
+    func named() async throws -> Site {
+        try await eventually("the cluster to get its name") { (try? await node.change("PUT", "/v1/cluster", #"{"name":"shop"}"#)) != nil }
+        return self
+    }
+
+    /// Writes the file that describes the cluster, and returns its path.
+    func clusterFile() throws -> String {
+        let text = """
+            cluster: shop
+            nodes: [\(cluster.nodes.map { "'\($0.adminURL)'" }.joined(separator: ", "))]
+            password-file: \(try folder.writePrivate(account.password, to: "bypass.password"))
+            servers:
+            \(names.map { "  \($0): \(url(of: $0, user: account.name))" }.joined(separator: "\n"))
+
+            """
+        return try folder.writePrivate(text, to: "shop.yaml")
+    }
+
     /// Runs kingbus-ctl until it succeeds. On a busy machine, leadership can move at any time.
     @discardableResult
     func insist(_ arguments: String..., until isWanted: (String) -> Bool = { _ in true }) async throws -> String {

@@ -1,0 +1,106 @@
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// With a majority of the nodes and a sound primary, the application commits, or an alert says why not.
+    @Suite("Stalls", .serialized) struct Stalls {
+        @Test("beside a job that creates accounts, a stopped upstream, a new password and a rolling restart lock nobody out")
+        func accountJob() async throws {
+            let site = try await Site.forFailover()
+            try await site.live(with: [.accountJob, .privilegedApplication]) { judge in
+                try await judge.waitUntilHealthy()
+                try await site.insist("upstream", "stop", "--yes")
+                try await judge.endPause(
+                    by: "primary_stuck", naming: "the upstream is stopped; nobody can log in there, because a CREATE USER")
+
+                try await changePassword(of: site, to: "second")
+                try await judge.expectCommit()
+                for node in site.cluster.nodes {
+                    try await judge.whenHealthy {
+                        try await node.stop()
+                        try await node.start()
+                    }
+                }
+                #expect(try await site.report().primary.epoch == 1)
+            }
+        }
+
+        @Test("a primary that dies just after a change of the password is replaced, and its waiting commit is undone")
+        func crashAfterNewPassword() async throws {
+            let site = try await Site.forFailover()
+            try await site.live(with: []) { judge in
+                try await judge.waitUntilHealthy()
+                try await changePassword(of: site, to: "second")
+                site.link(to: "db1").cut()
+                try await eventually("a commit to wait") { try await !site.primary.sessions(running: "INSERT INTO safe.t").isEmpty }
+                await site.primary.kill()
+                try await site.waitForPrimary(otherThan: "db1")
+                try await site.revive("db1")
+                try await judge.expectCommit()
+            }
+        }
+
+        private func changePassword(of site: Site, to password: String) async throws {
+            try await site.primary.execute("ALTER USER kingbus IDENTIFIED BY '\(password)' RETAIN CURRENT PASSWORD")
+            let file = try site.folder.writePrivate(password, to: password)
+            for name in ["db2", "db1"] {
+                try await site.insist("servers", "add", name, site.url(of: name, user: site.account.name), "--password-file", file)
+            }
+        }
+
+        @Test("an imported dump is reported at once, and commits go on after a change of the leader")
+        func importedDump() async throws {
+            let site = try await Site.forFailover()
+            let stranger = "SET GLOBAL gtid_purged = '+11111111-1111-1111-1111-111111111111:1-50'"
+            try await site.live(with: [.flushJob]) { judge in
+                try await judge.expectCommit()
+                try await site.primary.execute(stranger)
+                let alert = try await judge.alert("primary_purged", naming: "11111111-1111-1111-1111-111111111111:1-50")
+                try await judge.alert("failover_paused", naming: "db1")
+                try await site.insist("leader", "transfer")
+                try await judge.expectCommit()
+                try await judge.follow(alert)
+                let hint = try await judge.alert("server_replication", naming: "db2 lacks transactions that the cluster has skipped").hint
+                #expect(hint.contains("\(stranger); START REPLICA"))
+                try await site["db2"].execute("\(stranger); START REPLICA")
+                try await judge.expectCommit()
+            }
+        }
+
+        @Test("a replica that is not registered is named, and a playbook cannot keep a replica writable")
+        func neighbours() async throws {
+            let site = try await Site.forFailover()
+            let reports = try await MySQLServer.start("reports")
+            try await reports.replicate(fromPort: site.primary.port, as: site.account)
+            let judge = Judge(of: site)
+            let alert = try await judge.alert("direct_replica", naming: "server_id \(reports.serverID) reads from db1")
+            #expect(alert.hint.contains("kingbus-ctl attach mysql://root@HOST:\(reports.port) --run"))
+            let plan = try await site.cluster.tryControl(["apply", try site.clusterFile(), "--dry-run"])
+            #expect(plan.text.contains("warning: the replica with the server_id \(reports.serverID) reads from db1"), "\(plan.errors)")
+            await reports.kill()
+            try await site.live(with: [.playbook]) { judge in
+                try await site.change(to: "db2")
+                try await site.settleServers()
+                for value in ["0", "1"] {
+                    try await eventually("read_only = \(value) at db1") { try await site.primary.value("SELECT @@read_only") == value }
+                }
+                try await judge.expectCommit()
+            }
+        }
+
+        @Test("SHOW REPLICAS at the primary names the leader again after a follower has restarted and died")
+        func listedNode() async throws {
+            let site = try await Site.forFailover(count: 1)
+            let leader = try await site.cluster.waitForLeader()
+            let follower = site.cluster.others(than: leader.name)[0]
+            await follower.kill()
+            try await follower.start()
+            try await site.waitFor("its standby", { try await follower.report() }) { !$0.alerts.contains { $0.code == "no_standby" } }
+            await follower.kill()
+            try await eventually("a running node in SHOW REPLICAS") {
+                let ports = try await site.primary.query("SHOW REPLICAS").map { $0[2] }
+                return site.cluster.running.contains { ports == ["\($0.mysqlPort)"] }
+            }
+        }
+    }
+}
