@@ -705,6 +705,12 @@ final class FailoverSimulation {
             note("\(server.name) is made read-only")
             server.setWritable(false)
         }
+        // A slow write begins the steady minute again, so a person loses patience. That person also overrules the bypass of a held server.
+        if hasBypasses, now > Self.duration + 90_000_000, case let running = makeView().bypasses, !running.isEmpty {
+            let isStuck = waitsFor.hasPrefix("the server of the bypass")
+            isBypassOverruled = isBypassOverruled || isStuck
+            settings.note(bypasses: running.map { $0.at(isStuck ? .ended : .ending) })
+        }
         // Only a person gives up an adoption.
         if let primary, primary.cause == .adoption, now > Self.duration + 20_000_000 {
             _ = settings.redirectPrimary(to: primary.former, of: primary.epoch)
