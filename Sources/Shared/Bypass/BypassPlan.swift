@@ -25,7 +25,7 @@ package struct BypassPlan: Sendable {
         }
     }
 
-    /// What a node's log says. It may be old, so it can only forbid a bypass.
+    /// What a node's log says. It may be old, so it never replaces the check that other servers are read-only.
     package struct Knowledge: Sendable {
         /// The `server_uuid` of the open primary; nil if there is none.
         package var primaryUUID: String?

@@ -20,7 +20,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
         /// - Parameters:
         ///   - serverUUID: the one that it must have; empty for any.
         ///   - connect: returns another connection with a standard session each time. It is called on any thread.
-        ///   - release: gets a connection that is no longer needed, and can still be used.
+        ///   - release: is called at the end with each connection that still works.
         package init(
             name: String, isCandidate: Bool, serverUUID: String, connect: @escaping @Sendable () throws(ClientError) -> MySQLConnection,
             release: @escaping @Sendable (MySQLConnection) -> Void = { _ in }
@@ -30,7 +30,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
         }
     }
 
-    private final class Session: @unchecked Sendable {
+    private final class Session: @unchecked Sendable {  // One thread at a time uses it: its own in `plan`, and then the caller's.
         let target: Target
         /// Nil after a failure, because an answer may be outstanding.
         var connection: MySQLConnection?
@@ -65,7 +65,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
     private static let answerMilliseconds: UInt64 = 3000
     /// A statement at the primary that takes longer probably waits behind a CREATE USER or GRANT, in milliseconds.
     private static let blockedMilliseconds: UInt64 = 250
-    /// A leader ends each other session that it finds with the `TaskLock`.
+    /// One attempt is not enough, because a leader ends this session if it finds it with the `TaskLock`.
     private static let maxAttempts = 3
 
     private let sessions: [Session]

@@ -43,6 +43,7 @@ extension Site {
                 group.addTask {
                     for round in 0... {
                         await habit.repeatOnce(at: self, round: round)
+                        // This is the job's schedule. No expectation depends on its length.
                         guard (try? await Task.sleep(for: habit.pause)) != nil else { return }
                     }
                 }

@@ -13,7 +13,7 @@ struct BypassWay {
 
     private typealias Node = (endpoint: String, answer: ServersAnswer)
 
-    /// How long the nodes have for their first answer, and for a second one if there is no other way. Commits wait meanwhile.
+    /// The time limits for the first question to the nodes, which is short because commits wait, and for its repetition.
     static let shortWait = Duration.milliseconds(500)
     private static let longWait = Duration.seconds(4)
 

@@ -11,7 +11,7 @@ extension FailoverDecision {
     /// A bypass ends by itself after the cluster has kept up for this long, in seconds.
     package static let steadySeconds: Double = 60
 
-    /// The step that comes before all others; nil if there is no bypass, or the open primary needs the usual care.
+    /// The next step that a bypass requires. If it is nil, the usual rules decide.
     func followBypass(_ primary: PrimaryStep) -> Action? {
         guard !view.bypasses.isEmpty else { return nil }
         if case let failed = view.bypasses.filter(isAbandoned), !failed.isEmpty { return end(failed) }
@@ -96,7 +96,7 @@ extension FailoverDecision {
         facts.bypass == nil || isMarked(facts) || view.restored.contains(name) ? nil : .perform(.removeMark, on: name)
     }
 
-    /// The event for the history; nil if the change is no news.
+    /// The event for the history; nil unless the primary shows the mark of one of these bypasses.
     func event(forBypasses changed: [BypassRecord]) -> HistoryEvent? {
         for bypass in changed {
             guard let name = server(of: bypass)?.name, let facts = observed(name), facts.bypass?.record.id == bypass.id else { continue }
