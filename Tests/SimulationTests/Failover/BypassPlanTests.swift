@@ -99,6 +99,8 @@ import Testing
         let mark = try #require(BypassMark(parsing: "SET @a = 'b', @c = 1" + text))
         #expect(mark.record == record && mark.removal.last == "SET GLOBAL init_replica = 'SET @a = ''b'', @c = 1'")
         #expect(BypassMark(parsing: "/* kingbus_bypass id=x */") == nil)
+        let late = BypassMark(parsing: "/* kingbus_bypass id=1 primary=\(Self.uuid(1)) until=\(UInt64.max) */")
+        #expect(late?.record.until == UInt64(UInt32.max))
     }
 
     @Test func `the log keeps running bypasses and the newest ended ones, and a step never goes back`() throws {

@@ -35,11 +35,13 @@ package struct BypassMark: Hashable, Sendable {
             let primary = try? SourceID(parsing: String(fields["primary"] ?? ""))
         else { return nil }
         func number(_ name: Substring) -> UInt64 { fields[name].flatMap { UInt64($0) } ?? 0 }
+        // Anybody with SYSTEM_VARIABLES_ADMIN can write any number here, and every node prints it as a date.
+        func time(_ name: Substring) -> UInt64 { min(number(name), UInt64(UInt32.max)) }
         func words(_ name: Substring) -> String {
             TerminalText.escaped(fields[name].flatMap(PercentCoding.decoded) ?? "", upTo: Maintenance.maxReasonBytes)
         }
         record = BypassRecord(id: id, primaryUUID: "\(primary)")
-        (record.firstNumber, record.since, record.until) = (max(number("first"), 1), number("since"), number("until"))
+        (record.firstNumber, record.since, record.until) = (max(number("first"), 1), time("since"), time("until"))
         (record.reason, record.author) = (words("reason"), words("by"))
         (formerText, wasSaved) = (String(text[..<start.lowerBound] + text[end.upperBound...]), fields["saved"] == "yes")
     }
