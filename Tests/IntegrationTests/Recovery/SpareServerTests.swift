@@ -37,7 +37,11 @@ extension IntegrationTests {
             try await site.spare.execute("KILL \(id)")
             try await eventually("the end of the load") { try await loader() == nil }
 
-            let late = try await site.pitr(cut) { try await site.spare.execute("INSERT INTO shop.gate VALUES (7)") }
+            let late = try await site.pitr(cut) {
+                // The server answers before it has ended the statement, and a client that still writes is another refusal.
+                let writer = try await site.spare.value("INSERT INTO shop.gate VALUES (7); SELECT CONNECTION_ID()")
+                try await eventually("the writer's end") { try await !site.spare.query("SHOW PROCESSLIST").contains { $0.first == writer } }
+            }
             #expect(late.status == .code(1) && late.text.contains("since the plan was made"), "\(late)")
             try await site.restoreDump()
         }
